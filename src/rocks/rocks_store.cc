@@ -368,18 +368,35 @@ std::uint64_t RocksStore::Reclaim(Name name) {
   }
   ExpiredCount count =
       CountExpired(db_.get(), handle, budgets_.filters->FlushedTime(handle->GetID()));
-  if (count.IsWorthAMerge()) {
-    rocksdb::CompactRangeOptions options;
-    options.exclusive_manual_compaction = false;
-    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
-    options.canceled = &reclaims_no_more_;
-    // An error of the files themselves is heard of by BackgroundErrors, as of every compaction.
-    if (db_->CompactRange(options, handle, nullptr, nullptr).ok()) count.expired = 0;
-  }
+  if (count.IsWorthAMerge() && CompactAllFiles(handle)) count.expired = 0;
   const std::lock_guard lock(mutex_);
   reclaimed_.reset();
   reclaim_over_.notify_all();
   return count.expired;
+}
+
+// Not by CompactRange: that flushes the memtable first, without the applied mark [log.last-batch].
+// In pieces, since a piece cannot be cancelled. An error of the files themselves is heard of by
+// BackgroundErrors, as of every compaction.
+bool RocksStore::CompactAllFiles(rocksdb::ColumnFamilyHandle* family) {
+  rocksdb::ColumnFamilyMetaData tables;
+  db_->GetColumnFamilyMetaData(family, &tables);
+  rocksdb::CompactionOptions options;
+  options.compression = budgets_.column_family.compression_per_level.back();
+  options.output_file_size_limit = budgets_.column_family.target_file_size_base;
+  const auto compact = [&](const std::vector<std::string>& files, int to_level) {
+    return !reclaims_no_more_ && db_->CompactFiles(options, family, files, to_level).ok();
+  };
+  int base_level = tables.levels.back().level;
+  for (auto level = tables.levels.rbegin(); level->level > 0; ++level) {
+    for (const rocksdb::SstFileMetaData& file : level->files) {
+      base_level = level->level;
+      if (!compact({file.name}, level->level)) return false;
+    }
+  }
+  std::vector<std::string> newest;
+  for (const auto& file : tables.levels.front().files) newest.push_back(file.name);
+  return newest.empty() || compact(newest, base_level);
 }
 
 Status RocksStore::Drop(Name name) {

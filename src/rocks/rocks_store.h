@@ -109,6 +109,8 @@ class RocksStore : public storage::ShardStore {
   void FlushBeforeClose();
   /// Returns how many of its entries have expired.
   std::uint64_t Reclaim(Name name);
+  /// False: not all, for RocksDB works on some of them, or the store closes.
+  bool CompactAllFiles(rocksdb::ColumnFamilyHandle* family);
 
   const Options options_;
   const std::shared_ptr<BackgroundErrors> errors_;
@@ -122,7 +124,7 @@ class RocksStore : public storage::ShardStore {
 
   std::atomic<std::uint64_t> tombstones_skipped_{0};
   std::atomic<std::uint64_t> expired_entries_{0};
-  /// Ends the compaction that ReclaimExpired has under way.
+  /// Ends ReclaimExpired after the piece that it has under way.
   std::atomic<bool> reclaims_no_more_{false};
 
   mutable std::mutex mutex_;

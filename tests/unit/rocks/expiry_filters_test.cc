@@ -38,13 +38,18 @@ class Clock final : public storage::MemoryState {
 
 class ExpiredEntries : public testing::Test {
  protected:
-  ExpiredEntries() {
-    store_ = RocksStore::Open(scratch_.options()).value();
+  ExpiredEntries() { Open(); }
+  ~ExpiredEntries() override { data_->Detach(&clock_); }
+
+  /// To close it is a crash.
+  void Open() {
+    Options options = scratch_.options();
+    options.flush_on_close_for = {};
+    store_ = RocksStore::Open(options).value();
     EXPECT_TRUE(store_->Create({kEnding}).ok());
     data_ = store_->Open(kEnding).value();
     data_->Attach(&clock_);
   }
-  ~ExpiredEntries() override { data_->Detach(&clock_); }
 
   void Put(const std::string& key, ShardTime expires_at) {
     ++index_;
@@ -94,6 +99,23 @@ TEST_F(ExpiredEntries, OfAMapThatNobodyWritesToAreDroppedOnceTheyAreMany) {
   EXPECT_EQ(store_->expired_entries(), 0U);
   EXPECT_FALSE(IsStored("ending-1"));
   EXPECT_TRUE(IsStored("forever-1"));
+}
+
+// [log.last-batch]: else the replay after a crash would apply an increment once more.
+TEST_F(ExpiredEntries, AreDroppedWithoutFlushingDataAheadOfTheirMark) {
+  for (int i = 0; i < 1500; ++i) Put("ending-" + std::to_string(i), ShardTime(5'000'000));
+  clock_.time = ShardTime(10'000'000);
+  ASSERT_TRUE(data_->Flush().ok());
+  Put("later", {});
+  ASSERT_TRUE(data_->Range({}, ReadDepth::kDisk).ok());  // From here on it is in the memtable.
+  store_->ReclaimExpired();
+  ASSERT_FALSE(IsStored("ending-1"));
+
+  data_->Detach(&clock_);
+  data_.reset();
+  store_.reset();
+  Open();
+  EXPECT_EQ(IsStored("later"), data_->applied().index == LogIndex(index_));
 }
 
 TEST_F(ExpiredEntries, AreCountedWhileTheyAreFew) {
