@@ -26,6 +26,10 @@ find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
 add_library(ringfort_xxhash INTERFACE)
 target_include_directories(ringfort_xxhash SYSTEM INTERFACE $<BUILD_INTERFACE:${XXHASH_INCLUDE_DIR}>)
 
+find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
+add_library(ringfort_protozero INTERFACE)
+target_include_directories(ringfort_protozero SYSTEM INTERFACE $<BUILD_INTERFACE:${PROTOZERO_INCLUDE_DIR}>)
+
 # The nodes' allocator; the sanitizers bring one of their own (src/decisions/0010).
 add_library(ringfort_jemalloc INTERFACE)
 if(NOT RINGFORT_SANITIZE)
@@ -36,6 +40,9 @@ endif()
 # Asio from Boost, headers only, without the parts that Ringfort does not use.
 add_library(ringfort_asio INTERFACE)
 target_link_libraries(ringfort_asio INTERFACE Boost::headers Threads::Threads)
+
+add_library(ringfort_containers INTERFACE)
+target_link_libraries(ringfort_containers INTERFACE Boost::headers)
 
 # Its core alone: metrics and their text. (The package's own targets want the libraries of its web server.)
 find_path(PROMETHEUS_INCLUDE_DIR prometheus/text_serializer.h REQUIRED)

@@ -15,26 +15,42 @@ namespace ringfort {
 class SharedBytes {
  public:
   SharedBytes() = default;
-  explicit SharedBytes(std::string bytes)
-      : bytes_(std::make_shared<const std::string>(std::move(bytes))) {}
-
-  [[nodiscard]] std::string_view view() const {
-    return bytes_ == nullptr ? std::string_view() : std::string_view(*bytes_);
+  /// Copies them.
+  explicit SharedBytes(std::string_view bytes)
+      : SharedBytes(Filled(bytes.size(), [bytes](char* to) { bytes.copy(to, bytes.size()); })) {}
+  /// `fill(char*)` writes all `size` bytes.
+  template <typename Fill>
+  static SharedBytes Filled(std::size_t size, const Fill& fill) {
+    SharedBytes made;
+    made.bytes_ = std::make_shared_for_overwrite<char[]>(size);
+    made.size_ = size;
+    fill(made.bytes_.get());
+    return made;
   }
-  [[nodiscard]] std::size_t size() const { return bytes_ == nullptr ? 0 : bytes_->size(); }
+
+  [[nodiscard]] std::string_view view() const { return {bytes_.get(), size()}; }
+  [[nodiscard]] std::size_t size() const { return bytes_ == nullptr ? 0 : size_; }
   bool operator==(const SharedBytes& other) const { return view() == other.view(); }
 
  private:
-  std::shared_ptr<const std::string> bytes_;
+  std::shared_ptr<char[]> bytes_;
+  std::size_t size_ = 0;
 };
 
-// Little-endian numbers for frames and log records.
+// Little-endian numbers for frames and log records. Unrolled, each is one instruction.
+
+/// `bytes` has room for sizeof(T).
+template <typename T>
+void StoreLittle(char* bytes, T value) {
+  static_assert(std::is_unsigned_v<T>);
+#pragma GCC unroll 8
+  for (std::size_t i = 0; i < sizeof(T); ++i) bytes[i] = static_cast<char>(value >> (8 * i));
+}
 
 template <typename T>
 void AppendLittle(std::string* out, T value) {
-  static_assert(std::is_unsigned_v<T>);
   char bytes[sizeof(T)];
-  for (std::size_t i = 0; i < sizeof(T); ++i) bytes[i] = static_cast<char>(value >> (8 * i));
+  StoreLittle(bytes, value);
   out->append(bytes, sizeof(T));
 }
 
@@ -43,6 +59,7 @@ template <typename T>
 T LoadLittle(const char* bytes) {
   static_assert(std::is_unsigned_v<T>);
   T value = 0;
+#pragma GCC unroll 8
   for (std::size_t i = 0; i < sizeof(T); ++i) {
     value |= static_cast<T>(static_cast<unsigned char>(bytes[i])) << (8 * i);
   }

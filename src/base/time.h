@@ -24,4 +24,10 @@ inline constexpr MonotonicTime kNever{Duration::min()};
 /// After every time that a clock shows: "no deadline".
 inline constexpr MonotonicTime kForever{Duration::max()};
 
+/// The first multiple of `step` after `now`. Timers that are set so wake an idle thread together,
+/// and to wake up is most of what they cost.
+constexpr MonotonicTime NextMultiple(MonotonicTime now, Duration step) {
+  return now + step - now.time_since_epoch() % step;
+}
+
 }  // namespace ringfort

@@ -31,6 +31,10 @@ class Executor {
 /// An event loop: one thread for life, which must never block.
 class Loop : public Executor {
  public:
+  /// As Post, for a task that gains from what is about to arrive. Where other threads wait for this
+  /// processor they run first, for about 2 ms at most; else nothing is waited for. Later
+  /// tasks may overtake it. On this loop's thread.
+  virtual void PostAfterOthers(Task task) { Post(std::move(task)); }
   /// The clock, read now. Thread-safe.
   [[nodiscard]] virtual MonotonicTime Now() const = 0;
   /// Runs the task on this loop at `when` or soon after. Call on this loop's thread.

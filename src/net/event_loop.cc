@@ -14,6 +14,9 @@ namespace {
 
 /// The longest single wait, so that no sum of times can overflow.
 constexpr Duration kWaitMax = std::chrono::hours(1);
+/// Of PostAfterOthers (decision 0033).
+constexpr int kYields = 6;
+constexpr Duration kYieldMax = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -38,6 +41,21 @@ void EventLoop::Stop() {
 
 void EventLoop::Post(env::Task task) {
   asio::post(context_, std::move(task));
+}
+
+void EventLoop::PostAfterOthers(env::Task task) {
+  YieldThenRun(kYields, Now() + kYieldMax, std::move(task));
+}
+
+void EventLoop::YieldThenRun(int yields, MonotonicTime until, env::Task task) {
+  asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {
+    if (yields == 0 || Now() >= until) return task();
+    std::this_thread::yield();
+    // One more turn, so that what has arrived meanwhile is answered before the next.
+    asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {
+      YieldThenRun(yields - 1, until, std::move(task));
+    });
+  });
 }
 
 MonotonicTime EventLoop::Now() const {

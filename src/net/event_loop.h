@@ -31,6 +31,7 @@ class EventLoop final : public env::Loop {
 
   /// After Stop() the task is kept and never run.
   void Post(env::Task task) override;
+  void PostAfterOthers(env::Task task) override;
   [[nodiscard]] MonotonicTime Now() const override;
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;
   void Cancel(env::TimerId timer) override;
@@ -53,6 +54,8 @@ class EventLoop final : public env::Loop {
   /// Makes the one timer of the io_context fire when the earliest of `due_` is due.
   void Arm();
   void RunDueTimers();
+  /// Gives the processor away so many times, but not after `until`; the loop turns in between.
+  void YieldThenRun(int yields, MonotonicTime until, env::Task task);
 
   asio::io_context context_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;

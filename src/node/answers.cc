@@ -180,6 +180,14 @@ void Node::FillStatus(proto::NodeStatus* status) const {
   std::uint64_t elections_lost = 0;
   for (const auto& cell : replicas_.loops().cells()) elections_lost += cell->elections_lost();
   count("elections_lost", elections_lost);
+  using Batching = ShardLoop::Batching;
+  for (const auto& [name, member] : {std::pair("log_writes", &Batching::log_writes),
+                                     {"raft_messages", &Batching::raft_messages},
+                                     {"raft_batches", &Batching::raft_batches}}) {
+    std::uint64_t sum = 0;
+    for (const ShardLoop* loop : replicas_.loops().all()) sum += loop->batching().*member;
+    count(name, sum);
+  }
   count("snapshot_bytes_sent", replicas_.snapshot_bytes_sent());
   if (const MapHolder::Map known = map(); known != nullptr) {
     count("map_version", known->version.value());

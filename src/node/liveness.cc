@@ -127,7 +127,8 @@ void Liveness::Beat() {
     if (peer->linked) DoubtLink(peer.get());
   }
   SendAll();
-  services_.control->RunAt(services_.control->Now() + options_.interval, [this] { Beat(); });
+  services_.control->RunAt(NextMultiple(services_.control->Now(), options_.interval),
+                           [this] { Beat(); });
 }
 
 // Counted in beats, not in messages: a beat is long enough for an answer to have come.

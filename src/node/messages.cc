@@ -4,13 +4,12 @@
 #include <utility>
 #include <variant>
 
-#include <google/protobuf/io/coded_stream.h>
-
 #include "node/claims.h"
 #include "node/node.h"
 #include "raft/members.h"
+#include "wire/command_codec.h"
 #include "wire/peer_parts.h"
-#include "wire/raft_codec.h"
+#include "wire/raft_batch.h"
 
 namespace ringfort::node {
 namespace {
@@ -22,26 +21,12 @@ FeatureLevel LevelOf(raft::MembersFormat format) {
   return format == raft::MembersFormat::kPlain ? FeatureLevel() : features::kMembers1;
 }
 
-/// It is among the first fields, which are written in their order: the rest is not looked at.
-FeatureLevel LevelOfCommand(std::string_view bytes) {
-  google::protobuf::io::CodedInputStream stream(reinterpret_cast<const std::uint8_t*>(bytes.data()),
-                                                static_cast<int>(bytes.size()));
-  constexpr std::uint32_t kTime = proto::Command::kSessionTimeUsFieldNumber << 3;
-  constexpr std::uint32_t kLevel = proto::Command::kLevelFieldNumber << 3;
-  std::uint64_t number = 0;
-  std::uint32_t tag = stream.ReadTag();
-  if (tag == kTime && stream.ReadVarint64(&number)) tag = stream.ReadTag();
-  const bool is_there = tag == kLevel && stream.ReadVarint64(&number);
-  // What cannot be read stops whoever applies it.
-  return FeatureLevel(is_there ? static_cast<std::uint32_t>(number) : 0);
-}
-
 FeatureLevel LevelOf(const raft::Entry& entry) {
   if (entry.kind == raft::EntryKind::kMembers) {
     const auto members = raft::DecodeMembers(entry.data.view());
     return members.ok() ? LevelOf(members->format) : FeatureLevel();
   }
-  return LevelOfCommand(entry.data.view());
+  return wire::LevelOfCommand(entry.data.view());
 }
 
 /// The level of the newest entry that the message brings.
@@ -140,7 +125,8 @@ void Node::OnMessage(const env::PeerIdentity& from, env::Lane lane, std::string_
   if (!wire::IsPeerMessageSmall(bytes)) {
     return refusals_.Note(from.node, "a message of more parts than there can be");
   }
-  if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+  const bool is_raft = wire::IsBatch(bytes);  // Then it is read in place, and `message` is empty.
+  if (!is_raft && !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return refusals_.Note(from.node, "a message that cannot be read");
   }
   if (OnBootstrap(from, message)) return;
@@ -156,7 +142,8 @@ void Node::OnMessage(const env::PeerIdentity& from, env::Lane lane, std::string_
     if (message.has_map_question()) map_.NotePlace(from, message.map_question().address());
     return;
   }
-  if (CountsNow(from, lane, bytes)) OnPeerMessage(from, std::move(message));
+  if (!CountsNow(from, lane, bytes)) return;
+  is_raft ? OnRaft(from, bytes) : OnPeerMessage(from, std::move(message));
 }
 
 bool Node::OnBootstrap(const env::PeerIdentity& from, const proto::PeerMessage& message) {
@@ -192,7 +179,6 @@ void Node::OnUnknownPeer(const env::PeerIdentity& from, const proto::PeerMessage
 
 void Node::OnPeerMessage(const env::PeerIdentity& from, proto::PeerMessage message) {
   switch (message.body_case()) {
-    case proto::PeerMessage::kRaft: return OnRaft(from, std::move(*message.mutable_raft()));
     case proto::PeerMessage::kSnapshot:
       return OnSnapshot(
           from, std::make_shared<proto::SnapshotMessage>(std::move(*message.mutable_snapshot())));
@@ -219,13 +205,17 @@ void Node::OnPeerMessage(const env::PeerIdentity& from, proto::PeerMessage messa
   }
 }
 
-void Node::OnRaft(const env::PeerIdentity& from, proto::RaftBatch batch) {
+void Node::OnRaft(const env::PeerIdentity& from, std::string_view bytes) {
+  const auto batch = wire::SplitBatch(bytes);
+  if (!batch.ok()) return refusals_.Note(from.node, batch.status().message());
   const LoopSet& loops = replicas_.loops();
   std::vector<std::vector<wire::ShardMessage>> by_loop(loops.size());
-  for (proto::RaftMessage& encoded : *batch.mutable_messages()) {
-    auto message = wire::DecodeMessage(std::move(encoded));
+  by_loop[0].reserve(std::min<std::size_t>(batch->size(), loops.shards()));
+  for (const std::string_view encoded : *batch) {
+    auto message = wire::DecodeMessage(encoded);
     if (!message.ok()) {
       refusals_.Note(from.node, message.status().message());
+      if (message.status().code() == Code::kCorruption) return;
       // Of a newer release? Then the map says so, and this node stops by that.
       if (message.status().code() == Code::kUnsupported) map_.AskAll();
       continue;

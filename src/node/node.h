@@ -161,7 +161,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   /// it may ask: whether it is removed.
   void OnUnknownPeer(const env::PeerIdentity& from, const proto::PeerMessage& message);
   void OnPeerMessage(const env::PeerIdentity& from, proto::PeerMessage message);
-  void OnRaft(const env::PeerIdentity& from, proto::RaftBatch batch);
+  void OnRaft(const env::PeerIdentity& from, std::string_view bytes);
   void OnSnapshot(const env::PeerIdentity& from, std::shared_ptr<proto::SnapshotMessage> message);
   void OnReadIndex(const env::PeerIdentity& from, proto::PeerMessage message);
   void OnStaleReplica(const env::PeerIdentity& from, const proto::PeerMessage& message);

@@ -26,6 +26,15 @@ bool LeaveOutCommands(raft::Message* message) {
   return !append->entries.empty();
 }
 
+/// Leaves room for as many again.
+template <typename T>
+std::vector<T> TakeAll(std::vector<T>* from) {
+  std::vector<T> taken;
+  taken.reserve(from->size());
+  taken.swap(*from);
+  return taken;
+}
+
 }  // namespace
 
 ShardLoop::ShardLoop(ShardLoopOptions options, Services services)
@@ -43,6 +52,7 @@ void ShardLoop::Start() {
 }
 
 void ShardLoop::Tick() {
+  idle_timer_ = 0;
   if (stopped_) return;
   const MonotonicTime now = Now();
   turned_at_ns_.store(now.time_since_epoch().count(), std::memory_order_relaxed);
@@ -62,7 +72,18 @@ void ShardLoop::Tick() {
     if (!CanQuiesce(*slot->replica, now)) Activate(slot);
   }
   for (const auto& [shard, seeding] : seedings_) seeding->Tick();
-  services_.loop->RunAt(now + options_.tick, [this] { Tick(); });
+  if (active_.empty()) {
+    idle_timer_ = services_.loop->RunAt(NextMultiple(now, options_.idle_tick), [this] { Tick(); });
+  } else {
+    services_.loop->RunAt(now + options_.tick, [this] { Tick(); });
+  }
+}
+
+void ShardLoop::EndIdleness() {
+  if (idle_timer_ == 0) return;
+  services_.loop->Cancel(std::exchange(idle_timer_, 0));
+  const MonotonicTime ticked_at{Duration(turned_at_ns_.load(std::memory_order_relaxed))};
+  services_.loop->RunAt(std::max(Now(), ticked_at + options_.tick), [this] { Tick(); });
 }
 
 // A primary whose disk is full would refuse what another may still take.
@@ -122,6 +143,7 @@ void ShardLoop::Activate(Slot* slot) {
   if (slot->active) return;
   slot->active = true;
   active_.push_back(slot);
+  EndIdleness();
 }
 
 void ShardLoop::ActivateAll() {
@@ -137,12 +159,14 @@ void ShardLoop::Add(std::shared_ptr<replica::Replica> replica) {
   slot.replica = std::move(replica);
   slot.promises.clear();
   slot.heartbeats.clear();
+  slot.refreshed = {};
   Activate(&slot);
 }
 
 std::shared_ptr<replica::Replica> ShardLoop::Remove(ShardId shard) {
   const auto found = slots_.find(shard);
   if (found == slots_.end() || found->second.replica == nullptr) return nullptr;
+  Store();  // Before whatever else is written for the shard from now on.
   std::shared_ptr<replica::Replica> replica = std::exchange(found->second.replica, nullptr);
   replica->Stop();
   if (replica->raft().role() == raft::Role::kPrimary) {
@@ -177,6 +201,7 @@ std::size_t ShardLoop::size() const {
 }
 
 void ShardLoop::Stop() {
+  Store();
   stopped_ = true;
   for (auto& [shard, slot] : slots_) {
     if (slot.replica != nullptr) slot.replica->Stop();
@@ -207,7 +232,7 @@ void ShardLoop::WakeAt(replica::Replica* replica, MonotonicTime when) {
   if (stopped_ || slot == nullptr) return;
   Activate(slot);
   // What is later than the next tick is seen by a tick.
-  if (when > Now() + options_.tick || slot->wake_at <= when) return;
+  if (slot->wake_at <= when || when > Now() + options_.tick) return;
   slot->wake_at = when;
   services_.loop->RunAt(when, [this, slot, when] {
     if (slot->wake_at == when) slot->wake_at = kForever;
@@ -228,22 +253,40 @@ void ShardLoop::RunInPool(replica::Pool pool, const void* asker, env::Task work,
 void ShardLoop::RunReadyPass() {
   pass_posted_ = false;
   if (stopped_) return;
-  std::vector<Slot*> awake;
-  awake.swap(awake_);
-  replica::Effects effects;
-  for (Slot* slot : awake) {
+  const std::size_t count = awake_.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    Slot* const slot = awake_[i];
     slot->awake = false;  // Whoever asks again during its turn gets another.
     if (slot->replica == nullptr) continue;
     Refresh(slot);
-    slot->replica->ReadyPass(&effects);
+    slot->replica->ReadyPass(&effects_);
   }
-  Send(std::move(effects.messages));
-  if (!effects.updates.empty()) Store(&effects);
+  awake_.erase(awake_.begin(), awake_.begin() + static_cast<std::ptrdiff_t>(count));
+  SendMessages();
+  if (!effects_.updates.empty()) StoreSoon();
 }
 
-void ShardLoop::Store(replica::Effects* effects) {
-  auto stored = std::make_shared<std::vector<replica::Effects::Stored>>(std::move(effects->stored));
-  services_.log->Append(std::move(effects->updates), [this, stored](Status status) {
+// A sync costs the same for one entry as for fifty, and where many write, more are on their way
+// (decision 0033). Votes and new bases wait for nothing.
+void ShardLoop::StoreSoon() {
+  constexpr std::size_t kEntriesOfManyWriters = 3;
+  const bool is_urgent = std::ranges::any_of(
+      effects_.updates, [](const auto& update) { return update.hard_state || update.base; });
+  if (is_urgent || recent_entries_ < kEntriesOfManyWriters) return Store();
+  if (std::exchange(store_posted_, true)) return;
+  services_.loop->PostAfterOthers([this] {
+    store_posted_ = false;
+    Store();
+  });
+}
+
+void ShardLoop::Store() {
+  if (effects_.updates.empty()) return;
+  ++batching_.log_writes;
+  recent_entries_ /= 2;
+  for (const auto& update : effects_.updates) recent_entries_ += update.entries.size();
+  auto stored = std::make_shared<std::vector<replica::Effects::Stored>>(TakeAll(&effects_.stored));
+  services_.log->Append(TakeAll(&effects_.updates), [this, stored](Status status) {
     services_.loop->Post([this, stored, status = std::move(status)] {
       if (!status.ok()) {
         OnFatal(status);
@@ -255,29 +298,27 @@ void ShardLoop::Store(replica::Effects* effects) {
   });
 }
 
-void ShardLoop::Send(std::vector<replica::Effects::Outgoing> messages) {
-  struct Batch {
-    std::vector<wire::ShardMessage> messages;
-    std::size_t bytes = 0;
-  };
-  std::map<NodeId, Batch> batches;
-  auto flush = [this](NodeId to, Batch* batch) {
+void ShardLoop::SendMessages() {
+  if (effects_.messages.empty()) return;
+  const auto flush = [this](NodeId to, Peer* peer) {
+    if (peer->batch.empty()) return;
     // Best effort: what a full or broken link drops is sent again by the core's timers.
-    SendBytes(to, wire::EncodeBatch(batch->messages));
-    *batch = Batch();
+    SendBytes(to, wire::EncodeBatch(peer->batch));
+    ++batching_.raft_batches;
+    batching_.raft_messages += peer->batch.size();
+    peer->batch.clear();
+    peer->batch_bytes = 0;
   };
-  for (replica::Effects::Outgoing& outgoing : messages) {
+  for (replica::Effects::Outgoing& outgoing : effects_.messages) {
     if (!TakesCommands(outgoing.to) && !LeaveOutCommands(&outgoing.message)) continue;
-    Batch& batch = batches[outgoing.to];
+    Peer& peer = peers_[outgoing.to];
     const std::size_t bytes = wire::EncodedBytesMax(outgoing.message);
-    const bool full = batch.bytes > 0 && batch.bytes + bytes > options_.message_bytes_max;
-    if (full) flush(outgoing.to, &batch);
-    batch.messages.push_back({outgoing.shard, std::move(outgoing.message)});
-    batch.bytes += bytes;
+    if (peer.batch_bytes + bytes > options_.message_bytes_max) flush(outgoing.to, &peer);
+    peer.batch.push_back({outgoing.shard, std::move(outgoing.message)});
+    peer.batch_bytes += bytes;
   }
-  for (auto& [to, batch] : batches) {
-    if (!batch.messages.empty()) flush(to, &batch);
-  }
+  effects_.messages.clear();
+  for (auto& [to, peer] : peers_) flush(to, &peer);
 }
 
 bool ShardLoop::Send(NodeId to, const proto::PeerMessage& message) {
@@ -330,6 +371,8 @@ bool ShardLoop::Counts(Given* given, const LedShardsPtr& led, const LedShardsPtr
 
 void ShardLoop::Refresh(Slot* slot) {
   replica::Replica& replica = *slot->replica;
+  const std::pair fresh(heard_, replica.raft().role() == raft::Role::kPrimary);
+  if (std::exchange(slot->refreshed, fresh) == fresh) return;
   const ShardId shard = replica.shard();
   const Term term = replica.raft().term();
   for (auto& [node, peer] : peers_) {
@@ -354,6 +397,7 @@ void ShardLoop::OnHeartbeat(NodeId from, LedShardsPtr led, LedShardsPtr named) {
   peer.led = std::move(led);
   peer.named = std::move(named);
   peer.heartbeat_at = Now();
+  ++heard_;
 }
 
 void ShardLoop::OnUnlisted(NodeId from, const LedShards& unlisted) {
@@ -370,6 +414,7 @@ void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, Acknowledged ackno
   peer.identity = from;
   peer.acknowledged = std::move(acknowledged);
   peer.acknowledged_at = now;
+  ++heard_;
   const LedShards& led = *peer.acknowledged.led;
   for (std::size_t i = 0; i < peer.acknowledged.named->size(); ++i) {
     const auto [shard, term] = (*peer.acknowledged.named)[i];

@@ -24,7 +24,7 @@
 #include "replica/seeding.h"
 #include "ringfort/peer.pb.h"
 #include "storage/log_store.h"
-#include "wire/raft_codec.h"
+#include "wire/raft_batch.h"
 
 namespace ringfort::node {
 
@@ -45,6 +45,8 @@ struct Acknowledged {
 
 struct ShardLoopOptions {
   Duration tick = std::chrono::milliseconds(20);
+  /// While all replicas are quiesced: between two looks at the disk and the peers.
+  Duration idle_tick = std::chrono::milliseconds(50);
   /// A log write that takes longer than this makes the node lead nothing [liveness.stalled-disk].
   Duration stall_max = std::chrono::milliseconds(600);
   /// One message to a peer has at most so many bytes, or carries a single append.
@@ -149,6 +151,15 @@ class ShardLoop final : public replica::Host {
   [[nodiscard]] std::size_t size() const;
   /// How many replicas take part in no tick.
   [[nodiscard]] std::size_t quiesced() const { return slots_.size() - active_.size(); }
+  /// How much went together, since the start. Thread-safe.
+  struct Batching {
+    /// Calls of LogStore::Append.
+    std::atomic<std::uint64_t> log_writes{0};
+    /// Raft's messages, and the messages to peers that carried them.
+    std::atomic<std::uint64_t> raft_messages{0};
+    std::atomic<std::uint64_t> raft_batches{0};
+  };
+  [[nodiscard]] const Batching& batching() const { return batching_; }
   /// Answers everything that waits: the node stops.
   void Stop();
 
@@ -227,6 +238,8 @@ class ShardLoop final : public replica::Host {
     bool active = false;
     /// The earliest timer set for it.
     MonotonicTime wake_at = kForever;
+    /// `heard_` when it was last refreshed, and whether it led then.
+    std::pair<std::uint64_t, bool> refreshed = {};
     /// By peer: as its primary, and as its follower.
     std::map<NodeId, Given> promises;
     std::map<NodeId, Given> heartbeats;
@@ -242,6 +255,9 @@ class ShardLoop final : public replica::Host {
     env::DialNumber dial;
     /// How many of the two are overdue, and have woken everybody.
     int overdue = 0;
+    /// Of the pass that is being sent; kept for its memory.
+    std::vector<wire::ShardMessage> batch;
+    std::size_t batch_bytes = 0;
   };
 
   /// Null when it was removed.
@@ -264,9 +280,11 @@ class ShardLoop final : public replica::Host {
     return heard_at != kNever && now - heard_at > options_.peer_unheard_max;
   }
   void Tick();
+  void EndIdleness();
   void RunReadyPass();
-  void Store(replica::Effects* effects);
-  void Send(std::vector<replica::Effects::Outgoing> messages);
+  void StoreSoon();
+  void Store();
+  void SendMessages();
   bool SendBytes(NodeId to, ByteRope message);
   [[nodiscard]] bool TakesCommands(NodeId node) const {
     return RoomOf(node) != storage::DiskRoom::kExhausted;
@@ -285,6 +303,16 @@ class ShardLoop final : public replica::Host {
   std::map<ShardId, std::unique_ptr<replica::Seeding>> seedings_;
   std::set<NodeId> down_;
   MonotonicTime handed_over_at_ = kNever;
+  /// Grows with each heartbeat and each acknowledgement.
+  std::uint64_t heard_ = 1;
+  /// Between passes: the updates that wait for Store.
+  replica::Effects effects_;
+  /// How many entries the last two log writes had together, about.
+  std::size_t recent_entries_ = 0;
+  Batching batching_;
+  bool store_posted_ = false;
+  /// Of the next tick while no replica needs one; else 0.
+  env::TimerId idle_timer_ = 0;
   bool pass_posted_ = false;
   bool stopped_ = false;
   std::atomic<std::int64_t> turned_at_ns_;

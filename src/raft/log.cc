@@ -88,6 +88,8 @@ void Log::Append(const std::vector<Entry>& entries) {
 std::vector<Entry> Log::Cached(LogIndex first, LogIndex last, std::size_t bytes_max) const {
   std::vector<Entry> entries;
   if (!IsCached(first)) return entries;
+  constexpr std::uint64_t kUsualMax = 128;
+  entries.reserve(std::min((last + 1) - first, kUsualMax));
   std::size_t bytes = 0;
   auto entry = cache_.begin() + static_cast<std::ptrdiff_t>(first - cache_.front().index);
   for (; entry != cache_.end() && entry->index <= last; ++entry) {

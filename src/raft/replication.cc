@@ -24,8 +24,11 @@ std::optional<LogIndex> Raft::Propose(MonotonicTime now, std::vector<SharedBytes
 
 void Raft::AppendOwn(std::vector<Entry> entries) {
   log_.Append(entries);
-  next_.entries.insert(next_.entries.end(), std::make_move_iterator(entries.begin()),
-                       std::make_move_iterator(entries.end()));
+  if (next_.entries.empty()) {
+    next_.entries = std::move(entries);
+  } else {
+    std::ranges::move(entries, std::back_inserter(next_.entries));
+  }
   leading_.replicate_wanted = true;
 }
 

@@ -114,6 +114,7 @@ bool Replica::MayApplyLater() const {
 void Replica::ApplyCommitted() {
   if (MayApplyLater()) return;
   apply_due_ = false;
+  if (raft_.commit() == raft_.applied()) return;
   const MonotonicTime now = host_->Now();
   const MonotonicTime end = now + kPassMax;
   if (!applying_in_pool_) committed_at_ = now;

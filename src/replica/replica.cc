@@ -51,6 +51,9 @@ Replica::Replica(ReplicaOptions options, ShardId shard, ReplicaId self,
 }
 
 NodeId Replica::NodeOf(ReplicaId id) const {
+  for (const raft::Member& voter : raft_.members().voters) {
+    if (voter.id == id) return voter.node;
+  }
   NodeId node;
   raft::ForEachMember(raft_.members(), [&](const raft::Member& member) {
     if (member.id == id) node = member.node;

@@ -70,6 +70,8 @@ struct Request {
   ReadWay way = ReadWay::kLease;
   /// Filled in before the reply is called; null: it is not traced.
   std::shared_ptr<RequestTrace> trace = nullptr;
+  /// Of a write: what it counts for until it is answered. Set by the replica.
+  std::size_t bytes = 0;
 
   /// Nobody waits for the answer any more [node.deadline]. Thread-safe.
   [[nodiscard]] bool IsOver(MonotonicTime now) const {
@@ -336,10 +338,13 @@ class Replica : public std::enable_shared_from_this<Replica> {
   [[nodiscard]] std::optional<proto::Response> Refusal(const Request& request,
                                                        storage::DiskRoom room,
                                                        MonotonicTime now) const;
-  /// Notes in `write` what its answer needs.
-  [[nodiscard]] std::string MakeCommand(Request* asked, MonotonicTime now, PendingWrite* write);
+  /// Without a body, with the times that all commands of one pass share.
+  [[nodiscard]] wire::Command StampedCommand(MonotonicTime now);
+  /// Gives such a command its body. Notes in `write` what its answer needs.
+  [[nodiscard]] SharedBytes MakeCommand(const Request& asked, wire::Command command,
+                                        PendingWrite* write);
   /// The shard's time, and the level that it takes to know it.
-  void StampTime(MonotonicTime now, proto::Command* command);
+  void StampTime(MonotonicTime now, wire::Command* command);
   static proto::Response WriteResponse(const AppliedEntry& entry, const PendingWrite& write);
 
   // apply.cc: the state machine.

@@ -19,6 +19,8 @@ constexpr int kKeysOnLoopMax = 64;
 /// After so many bytes of answers at one moment, the pool reads the rest; and after so many bytes
 /// of writes, the rest waits for the next turn. Heartbeats go between turns.
 constexpr std::size_t kPassBytesMax = std::size_t{1} << 20;
+/// For so many requests a replica keeps room between two passes.
+constexpr std::size_t kMailKeptMax = 16;
 
 Status TooLate(Effect effect) {
   return Status(Code::kDeadlineExceeded, "the request's deadline passed on the server", effect);
@@ -85,47 +87,12 @@ std::vector<proto::Condition> ConditionsOf(const proto::Write& write) {
   return conditions;
 }
 
-// [release.understood]: rebuilt field by field, so that what this release does not know of a
-// request stays out of the log, where another release would read it.
-void MoveKnown(proto::Operation* from, proto::Operation* to) {
-  to->set_kind(from->kind());
-  to->mutable_key()->mutable_shard_key()->swap(*from->mutable_key()->mutable_shard_key());
-  to->mutable_key()->mutable_sort_key()->swap(*from->mutable_key()->mutable_sort_key());
-  to->mutable_value()->swap(*from->mutable_value());
-  if (from->has_condition()) {
-    to->mutable_condition()->set_kind(from->condition().kind());
-    to->mutable_condition()->set_version(from->condition().version());
-  }
-  if (from->has_expiry()) {
-    to->mutable_expiry()->set_ttl_ms(from->expiry().ttl_ms());
-    to->mutable_expiry()->set_keep(from->expiry().keep());
-  }
-  if (from->has_end()) to->mutable_end()->swap(*from->mutable_end());
-  if (from->kind() != proto::Operation::INCREMENT) return;
-  const proto::Increment& asked = from->increment();
-  proto::Increment* counter = to->mutable_increment();
-  counter->set_by(asked.by());
-  counter->set_initial(asked.initial());
-  if (asked.has_floor()) counter->set_floor(asked.floor());
-  if (asked.has_ceiling()) counter->set_ceiling(asked.ceiling());
-}
-
 /// What it takes to apply the write as it is meant.
-FeatureLevel LevelOf(const proto::Write& write) {
-  if (write.session() == 0 || write.return_previous()) return features::kLooseWrites;
-  const auto ranges = std::ranges::count(write.operations(), proto::Operation::DELETE_RANGE,
-                                         &proto::Operation::kind);
+FeatureLevel LevelOf(const wire::Write& write) {
+  if (write.session == SessionId() || write.return_previous) return features::kLooseWrites;
+  const auto ranges =
+      std::ranges::count(write.operations, proto::Operation::DELETE_RANGE, &wire::Operation::kind);
   return ranges > 0 ? features::kRangeDeletes : FeatureLevel();
-}
-
-void MoveKnown(proto::Write* from, proto::Write* to) {
-  to->set_return_previous(from->return_previous());
-  to->set_session(from->session());
-  to->set_sequence(from->sequence());
-  to->set_first_unanswered(from->first_unanswered());
-  for (proto::Operation& operation : *from->mutable_operations()) {
-    MoveKnown(&operation, to->add_operations());
-  }
 }
 
 }  // namespace
@@ -177,6 +144,7 @@ void Replica::Submit(Request request) {
       request.reply(wire::ErrorResponse(full.set_retry_after(std::chrono::milliseconds(20))));
       return;
     }
+    request.bytes = bytes;
     write_bytes_ += bytes;
     write_mail_.push_back(std::move(request));
   }
@@ -207,48 +175,52 @@ storage::DiskRoom Replica::Room() const {
   return std::max(theirs, host_->OwnRoom());
 }
 
-void Replica::StampTime(MonotonicTime now, proto::Command* command) {
-  command->set_level(features::kExpiry.value());
-  command->set_shard_time_us(clock_.Read(now, host_->ReadTimeOfDay()).value());
+void Replica::StampTime(MonotonicTime now, wire::Command* command) {
+  command->level = features::kExpiry;
+  command->shard_time = clock_.Read(now, host_->ReadTimeOfDay());
 }
 
-std::string Replica::MakeCommand(Request* asked, MonotonicTime now, PendingWrite* write) {
-  proto::Request* const request = &asked->body;
+wire::Command Replica::StampedCommand(MonotonicTime now) {
   const auto passed = std::chrono::duration_cast<std::chrono::microseconds>(now - stamped_at_);
   last_stamp_ = last_stamp_ + static_cast<std::uint64_t>(passed.count());
   stamped_at_ += passed;
-  proto::Command command;
-  command.set_session_time_us(last_stamp_.value());
+  wire::Command command;
+  command.session_time_us = last_stamp_.value();
+  if (host_->feature_level() >= features::kExpiry) StampTime(now, &command);
+  return command;
+}
+
+SharedBytes Replica::MakeCommand(const Request& asked, wire::Command command, PendingWrite* write) {
+  const proto::Request& request = asked.body;
   const FeatureLevel level = host_->feature_level();
   const bool drawn = level >= features::kDrawnSessions;
-  if (level >= features::kExpiry) {
-    StampTime(now, &command);
-  } else if (drawn && !request->has_verify_shard()) {
-    command.set_level(features::kDrawnSessions.value());
+  if (drawn && !request.has_verify_shard()) {
+    command.level = std::max(command.level, features::kDrawnSessions);
   }
-  if (request->has_write()) {
-    write->operations = request->write().operations_size();
-    write->conditions = ConditionsOf(request->write());
-    MoveKnown(request->mutable_write(), command.mutable_write());
-    command.set_level(std::max(command.level(), LevelOf(command.write()).value()));
-  } else if (request->has_open_session()) {
-    command.mutable_open_session();
+  if (request.has_write()) {
+    write->operations = request.write().operations_size();
+    write->conditions = ConditionsOf(request.write());
+    command.body = proto::Command::kWrite;
+    command.write = wire::ViewOf(request.write());
+    command.level = std::max(command.level, LevelOf(command.write));
+  } else if (request.has_open_session()) {
+    command.body = proto::Command::kOpenSession;
     if (drawn) {
       write->session = SessionId(host_->DrawSecret());
-      command.set_drawn_session(write->session.value());
+      command.drawn_session = write->session;
     }
     if (level >= features::kOwnedSessions) {
-      command.set_level(features::kOwnedSessions.value());
-      command.set_session_owner(asked->owner);
+      command.level = features::kOwnedSessions;
+      command.session_owner = asked.owner;
     }
-  } else if (request->has_verify_shard()) {
-    command.mutable_verify();
+  } else if (request.has_verify_shard()) {
+    command.body = proto::Command::kVerify;
   } else {
-    command.mutable_keep_session()->set_session(request->keep_session().session());
-    command.mutable_keep_session()->set_first_unanswered(
-        request->keep_session().first_unanswered());
+    command.body = proto::Command::kKeepSession;
+    command.write.session = SessionId(request.keep_session().session());
+    command.write.first_unanswered = Sequence(request.keep_session().first_unanswered());
   }
-  return command.SerializeAsString();
+  return wire::EncodeCommand(command);
 }
 
 std::optional<proto::Response> Replica::Refusal(const Request& request, storage::DiskRoom room,
@@ -272,9 +244,12 @@ void Replica::ProposeWrites(MonotonicTime now) {
   // While the role is handed over they wait: in a moment the successor is known.
   if (write_mail_.empty() || raft_.transferring_to()) return;
   std::vector<Request> requests;
+  requests.reserve(std::min(write_mail_.size(), kMailKeptMax));
   requests.swap(write_mail_);
   std::vector<SharedBytes> commands;
-  std::vector<PendingWrite> pending;
+  commands.reserve(requests.size());
+  const LogIndex first = raft_.log().last_index() + 1;
+  std::optional<wire::Command> stamped;
   const storage::DiskRoom room = Room();
   std::size_t pass_bytes = 0;
   for (Request& request : requests) {
@@ -283,16 +258,17 @@ void Replica::ProposeWrites(MonotonicTime now) {
       continue;
     }
     PendingWrite write;
-    write.bytes = WriteBytes(request.body);
+    write.bytes = request.bytes;
     write.deadline = request.deadline;
     write.kind = request.body.body_case();
     write.times.arrived = request.arrived;
     write.times.proposed = now;
     std::optional<proto::Response> refusal = Refusal(request, room, now);
-    std::string command;
+    SharedBytes command;
     if (!refusal) {
       if (request.body.has_write()) load_.CountWrite(request.body.write());
-      command = MakeCommand(&request, now, &write);
+      if (!stamped) stamped = StampedCommand(now);
+      command = MakeCommand(request, *stamped, &write);
       // No client's write: those are within limits.h.
       if (command.size() > wire::kEntryBytesMax)
         refusal = wire::ErrorResponse(TooLarge(command.size()));
@@ -303,20 +279,17 @@ void Replica::ProposeWrites(MonotonicTime now) {
       continue;
     }
     pass_bytes += command.size();
-    commands.emplace_back(std::move(command));
+    write.index = first + commands.size();
+    commands.push_back(std::move(command));
     write.reply = std::move(request.reply);
     write.trace = std::move(request.trace);
     if (write.trace != nullptr) ++traced_writes_;
-    pending.push_back(std::move(write));
+    writes_.push_back(std::move(write));
   }
   if (!write_mail_.empty()) host_->Wake(this);
   if (commands.empty()) return;
-  const std::optional<LogIndex> first = raft_.Propose(now, std::move(commands));
-  RF_CHECK(first.has_value());
-  for (std::size_t i = 0; i < pending.size(); ++i) {
-    pending[i].index = *first + i;
-    writes_.push_back(std::move(pending[i]));
-  }
+  const std::optional<LogIndex> proposed = raft_.Propose(now, std::move(commands));
+  RF_CHECK(proposed == first);
 }
 
 // Reads.
@@ -324,6 +297,7 @@ void Replica::ProposeWrites(MonotonicTime now) {
 void Replica::StartReads(MonotonicTime now) {
   if (read_mail_.empty()) return;
   std::vector<Request> reads;
+  reads.reserve(std::min(read_mail_.size(), kMailKeptMax));
   reads.swap(read_mail_);
   if (raft_.role() != raft::Role::kPrimary) {
     for (Request& read : reads) read.reply(NotPrimary(Effect::kNotApplied));
@@ -387,10 +361,10 @@ void Replica::MoveTime(MonotonicTime now) {
   reads.swap(early_reads_);
   std::optional<LogIndex> moved;
   if (raft_.role() == raft::Role::kPrimary) {
-    proto::Command command;
+    wire::Command command;
     StampTime(now, &command);
-    command.mutable_move_time();
-    moved = raft_.Propose(now, {SharedBytes(command.SerializeAsString())});
+    command.body = proto::Command::kMoveTime;
+    moved = raft_.Propose(now, {wire::EncodeCommand(command)});
   }
   for (Request& read : reads) {
     if (!moved) {

@@ -2,6 +2,7 @@
 // replicated state: every replica holds the same table at the same applied index.
 #pragma once
 
+#include <boost/container/flat_map.hpp>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -38,7 +39,7 @@ struct Session {
   /// Below this the client has every answer. Never decreases.
   Sequence first_unanswered{1};
   /// By sequence, all >= first_unanswered; at most limits::kUnfinishedWritesMax.
-  std::map<Sequence, Outcome> outcomes = {};
+  boost::container::flat_map<Sequence, Outcome> outcomes = {};
   /// Who opened it, as a number (replica::Request::owner); 0: below features::kOwnedSessions.
   std::uint64_t owner = 0;
 

@@ -26,9 +26,9 @@ constexpr std::size_t kSessionNumbersMax = 2048;
 /// Ranges that are deleted in one piece: each read of the piece looks at all of them.
 constexpr std::size_t kRangesMax = 64;
 
-std::size_t IncrementsOf(const proto::Write& write) {
+std::size_t IncrementsOf(const wire::Write& write) {
   return static_cast<std::size_t>(
-      std::ranges::count(write.operations(), proto::Operation::INCREMENT, &proto::Operation::kind));
+      std::ranges::count(write.operations, proto::Operation::INCREMENT, &wire::Operation::kind));
 }
 
 std::size_t NumbersOf(const Session& session) {
@@ -53,13 +53,13 @@ Status Unknown(LogIndex index) {
 
 // What a primary of a newer level wrote. Nothing of it is guessed: an operation that is not known
 // would be applied in another way than elsewhere.
-Status CheckKnown(LogIndex index, const proto::Command& command) {
-  if (const FeatureLevel level(command.level()); level > features::kNewest) {
-    return features::TooNew(EntryName(index), level);
+Status CheckKnown(LogIndex index, const wire::Command& command) {
+  if (command.level > features::kNewest) {
+    return features::TooNew(EntryName(index), command.level);
   }
-  for (const proto::Operation& operation : command.write().operations()) {
-    if (!proto::Operation::Kind_IsValid(operation.kind()) ||
-        !proto::Condition::Kind_IsValid(operation.condition().kind())) {
+  for (const wire::Operation& operation : command.write.operations) {
+    if (!proto::Operation::Kind_IsValid(operation.kind) ||
+        !proto::Condition::Kind_IsValid(operation.condition.kind)) {
       return Unknown(index);
     }
   }
@@ -68,8 +68,8 @@ Status CheckKnown(LogIndex index, const proto::Command& command) {
 
 /// The rules of sessions that came with that level hold for the command. By the command alone: all
 /// replicas, and all who apply it again later, must do the same.
-bool IsDrawn(const proto::Command& command) {
-  return FeatureLevel(command.level()) >= features::kDrawnSessions;
+bool IsDrawn(const wire::Command& command) {
+  return command.level >= features::kDrawnSessions;
 }
 
 }  // namespace
@@ -135,6 +135,7 @@ Result<std::vector<AppliedEntry>> StateMachine::Apply(const std::vector<raft::En
   staged_times_ = times_;
   std::vector<AppliedEntry> outcomes;
   outcomes.reserve(entries.size());
+  batch.mutations.reserve(entries.size());
   for (const raft::Entry& entry : entries) {
     auto outcome = ApplyEntry(entry, &batch);
     if (!outcome.ok()) {
@@ -186,15 +187,13 @@ Result<Outcome> StateMachine::ApplyEntry(const raft::Entry& entry, Batch* batch)
   Outcome done;
   done.version = entry.index;
   if (entry.kind != raft::EntryKind::kCommand) return done;
-  proto::Command command;
-  const std::string_view bytes = entry.data.view();
-  if (!command.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return Unknown(entry.index);
-  }
+  const std::optional<wire::Command> decoded = wire::DecodeCommand(entry.data.view());
+  if (!decoded) return Unknown(entry.index);
+  const wire::Command& command = *decoded;
   if (Status known = CheckKnown(entry.index, command); !known.ok()) return known;
   // First the time, then what is judged by it [expiry.apply].
-  staged_times_.Raise({SessionTime(command.session_time_us()), ShardTime(command.shard_time_us())});
-  switch (command.body_case()) {
+  staged_times_.Raise({SessionTime(command.session_time_us), command.shard_time});
+  switch (command.body) {
     case proto::Command::kOpenSession: return OpenSession(entry.index, command);
     case proto::Command::kKeepSession: return KeepSession(entry.index, command);
     case proto::Command::kWrite: return ApplyWrite(entry.index, command, batch);
@@ -211,23 +210,23 @@ Result<Outcome> StateMachine::ApplyEntry(const raft::Entry& entry, Batch* batch)
 }
 
 // [session.drawn-ids]
-Outcome StateMachine::OpenSession(LogIndex index, const proto::Command& command) {
+Outcome StateMachine::OpenSession(LogIndex index, const wire::Command& command) {
   if (!IsDrawn(command)) {
     sessions_.Open(SessionId(index.value()), staged_times_.session, Leaves::kLongestUnused);
     return {Code::kOk, index};
   }
-  const SessionId id(command.drawn_session());
+  const SessionId id = command.drawn_session;
   // Once in many lifetimes of the universe; another is drawn then.
   if (id == SessionId() || sessions_.Find(id) != nullptr) return {Code::kUnavailable, index};
-  const bool is_owned = FeatureLevel(command.level()) >= features::kOwnedSessions;
+  const bool is_owned = command.level >= features::kOwnedSessions;
   sessions_.Open(id, staged_times_.session,
-                 is_owned ? Leaves::kOfLargestOwner : Leaves::kNeverWrote, command.session_owner());
+                 is_owned ? Leaves::kOfLargestOwner : Leaves::kNeverWrote, command.session_owner);
   return {Code::kOk, index};
 }
 
-Outcome StateMachine::KeepSession(LogIndex index, const proto::Command& command) {
-  const SessionId id(command.keep_session().session());
-  const Sequence first_unanswered(command.keep_session().first_unanswered());
+Outcome StateMachine::KeepSession(LogIndex index, const wire::Command& command) {
+  const SessionId id = command.write.session;
+  const Sequence first_unanswered = command.write.first_unanswered;
   const Session* known = sessions_.Find(id);
   if (known == nullptr || (IsDrawn(command) && !known->CanHaveReached(first_unanswered))) {
     return {Code::kSessionExpired, index};  // The session is as it was.
@@ -236,13 +235,13 @@ Outcome StateMachine::KeepSession(LogIndex index, const proto::Command& command)
   return {Code::kOk, index};
 }
 
-Result<Outcome> StateMachine::ApplyWrite(LogIndex index, const proto::Command& command,
+Result<Outcome> StateMachine::ApplyWrite(LogIndex index, const wire::Command& command,
                                          Batch* batch) {
-  const proto::Write& write = command.write();
-  const SessionId id(write.session());
-  const Sequence sequence(write.sequence());
-  const Sequence first_unanswered(write.first_unanswered());
-  if (id == SessionId() && FeatureLevel(command.level()) >= features::kLooseWrites) {
+  const wire::Write& write = command.write;
+  const SessionId id = write.session;
+  const Sequence sequence = write.sequence;
+  const Sequence first_unanswered = write.first_unanswered;
+  if (id == SessionId() && command.level >= features::kLooseWrites) {
     auto outcome = Decide(index, write, batch);
     if (outcome.ok()) outcome->write = HashOf(write);
     return outcome;
@@ -274,16 +273,16 @@ Result<Outcome> StateMachine::ApplyWrite(LogIndex index, const proto::Command& c
   return outcome;
 }
 
-Result<Outcome> StateMachine::Decide(LogIndex index, const proto::Write& write, Batch* batch) {
+Result<Outcome> StateMachine::Decide(LogIndex index, const wire::Write& write, Batch* batch) {
   Result<Outcome> outcome = CheckConditions(index, write, batch);
   if (!outcome.ok() || outcome->code != Code::kOk) return outcome;
   const std::size_t before = batch->mutations.size();
   batch->touched_before = batch->touched_bytes;
-  for (int i = 0; i < write.operations_size(); ++i) {
+  for (std::size_t i = 0; i < write.operations.size(); ++i) {
     Status read;
-    if (write.return_previous()) read = NotePrevious(write.operations(i), batch, &*outcome);
+    if (write.return_previous) read = NotePrevious(write.operations[i], batch, &*outcome);
     if (read.ok() && outcome->code == Code::kOk) {
-      read = Change(index, write.operations(i), batch, &*outcome);
+      read = Change(index, write.operations[i], batch, &*outcome);
     }
     if (!read.ok()) return read;
     if (outcome->code == Code::kOk) continue;
@@ -297,12 +296,11 @@ Result<Outcome> StateMachine::Decide(LogIndex index, const proto::Write& write, 
   return outcome;
 }
 
-Status StateMachine::NotePrevious(const proto::Operation& operation, Batch* batch,
+Status StateMachine::NotePrevious(const wire::Operation& operation, Batch* batch,
                                   Outcome* outcome) const {
   proto::Entry& previous = batch->previous.emplace_back();
-  if (operation.kind() == proto::Operation::DELETE_RANGE) return {};
-  const std::string key =
-      storage::EncodeDataKey(operation.key().shard_key(), operation.key().sort_key());
+  if (operation.kind == proto::Operation::DELETE_RANGE) return {};
+  const std::string key = storage::EncodeDataKey(operation.shard_key, operation.sort_key);
   const auto raw = RawValueOf(key, batch);
   if (!raw.ok()) return raw.status();
   if (!raw->has_value()) return {};
@@ -325,28 +323,26 @@ Status StateMachine::NotePrevious(const proto::Operation& operation, Batch* batc
 }
 
 // Together with what it was judged by: an increment sees those before it in its write.
-Status StateMachine::Change(LogIndex index, const proto::Operation& operation, Batch* batch,
+Status StateMachine::Change(LogIndex index, const wire::Operation& operation, Batch* batch,
                             Outcome* outcome) const {
   using Kind = storage::Mutation::Kind;
-  if (operation.kind() == proto::Operation::CHECK) return {};
-  if (operation.kind() == proto::Operation::DELETE_RANGE) {
-    std::optional<std::string_view> end;
-    if (operation.has_end()) end = operation.end();
+  if (operation.kind == proto::Operation::CHECK) return {};
+  if (operation.kind == proto::Operation::DELETE_RANGE) {
     storage::KeyRange range =
-        storage::SortKeyRange(operation.key().shard_key(), operation.key().sort_key(), end);
+        storage::SortKeyRange(operation.shard_key, operation.sort_key, operation.end);
     batch->mutations.push_back({Kind::kDeleteRange, std::move(range.begin), std::move(range.end)});
     ++batch->deleted_ranges;
     return {};
   }
-  std::string key = storage::EncodeDataKey(operation.key().shard_key(), operation.key().sort_key());
-  if (operation.kind() == proto::Operation::DELETE) {
+  std::string key = storage::EncodeDataKey(operation.shard_key, operation.sort_key);
+  if (operation.kind == proto::Operation::DELETE) {
     batch->mutations.push_back({Kind::kDelete, std::move(key), {}});
     return {};
   }
-  const bool puts = operation.kind() == proto::Operation::PUT;
+  const bool puts = operation.kind == proto::Operation::PUT;
   std::optional<std::string> raw;
   std::optional<storage::Value> old;
-  if (!puts || operation.expiry().keep()) {
+  if (!puts || (operation.expiry && operation.expiry->keep)) {
     auto read = RawValueOf(key, batch);
     if (!read.ok()) return read.status();
     raw = *std::move(read);
@@ -357,8 +353,8 @@ Status StateMachine::Change(LogIndex index, const proto::Operation& operation, B
     if (!HasExpired(value->expires_at)) old = *value;
   }
   std::string number;
-  std::string_view value = operation.value();
-  if (operation.kind() == proto::Operation::TOUCH) {
+  std::string_view value = operation.value;
+  if (operation.kind == proto::Operation::TOUCH) {
     if (!old) {
       outcome->code = Code::kNotFound;
       outcome->numbers.clear();
@@ -374,7 +370,7 @@ Status StateMachine::Change(LogIndex index, const proto::Operation& operation, B
     }
   } else if (!puts) {
     const std::optional<std::int64_t> next =
-        Increment(operation.increment(), old ? &*old : nullptr, outcome);
+        Increment(operation.increment.value_or(wire::Increment()), old ? &*old : nullptr, outcome);
     if (!next) return {};
     outcome->numbers.push_back(*next);
     number = std::to_string(*next);
@@ -386,9 +382,9 @@ Status StateMachine::Change(LogIndex index, const proto::Operation& operation, B
   return {};
 }
 
-std::optional<std::int64_t> StateMachine::Increment(const proto::Increment& counter,
+std::optional<std::int64_t> StateMachine::Increment(const wire::Increment& counter,
                                                     const storage::Value* old, Outcome* outcome) {
-  std::int64_t now = counter.initial();
+  std::int64_t now = counter.initial;
   const auto refuse = [outcome](Refusal::Why why, std::int64_t is) {
     outcome->code = Code::kConditionFailed;
     outcome->SetRefusal({.why = why, .counter = is});
@@ -402,37 +398,37 @@ std::optional<std::int64_t> StateMachine::Increment(const proto::Increment& coun
     }
   }
   std::int64_t next = 0;
-  const bool passes = __builtin_add_overflow(now, counter.by(), &next) ||
-                      (counter.by() < 0 && counter.has_floor() && next < counter.floor()) ||
-                      (counter.by() > 0 && counter.has_ceiling() && next > counter.ceiling());
+  const bool passes = __builtin_add_overflow(now, counter.by, &next) ||
+                      (counter.by < 0 && counter.floor && next < *counter.floor) ||
+                      (counter.by > 0 && counter.ceiling && next > *counter.ceiling);
   if (passes) return refuse(Refusal::Why::kLimit, now);
   return next;
 }
 
-ShardTime StateMachine::ExpiryOf(const proto::Operation& operation,
+ShardTime StateMachine::ExpiryOf(const wire::Operation& operation,
                                  const storage::Value* old) const {
-  const bool counts = operation.kind() == proto::Operation::INCREMENT;
-  const bool keeps = operation.has_expiry() ? operation.expiry().keep() : counts;
+  const bool counts = operation.kind == proto::Operation::INCREMENT;
+  const bool keeps = operation.expiry ? operation.expiry->keep : counts;
   if (old != nullptr && keeps) return old->expires_at;
-  const std::uint64_t ttl_ms = operation.expiry().ttl_ms();
+  const std::uint64_t ttl_ms = operation.expiry ? operation.expiry->ttl_ms : 0;
   return ttl_ms == 0 ? ShardTime() : staged_times_.shard + ttl_ms * 1000;
 }
 
-Result<Outcome> StateMachine::CheckConditions(LogIndex index, const proto::Write& write,
+Result<Outcome> StateMachine::CheckConditions(LogIndex index, const wire::Write& write,
                                               Batch* batch) const {
   Outcome outcome{Code::kOk, index};
-  for (int i = 0; i < write.operations_size(); ++i) {
-    const proto::Operation& operation = write.operations(i);
-    const proto::Condition& condition = operation.condition();
-    if (condition.kind() == proto::Condition::NONE) continue;
-    const auto version = VersionOf(
-        storage::EncodeDataKey(operation.key().shard_key(), operation.key().sort_key()), batch);
+  for (std::size_t i = 0; i < write.operations.size(); ++i) {
+    const wire::Operation& operation = write.operations[i];
+    const wire::Condition& condition = operation.condition;
+    if (condition.kind == proto::Condition::NONE) continue;
+    const auto version =
+        VersionOf(storage::EncodeDataKey(operation.shard_key, operation.sort_key), batch);
     if (!version.ok()) return version.status();
     const bool is_absent = *version == LogIndex();
-    const bool holds = condition.kind() == proto::Condition::IF_ABSENT ? is_absent
-                       : condition.kind() == proto::Condition::IF_PRESENT
+    const bool holds = condition.kind == proto::Condition::IF_ABSENT ? is_absent
+                       : condition.kind == proto::Condition::IF_PRESENT
                            ? !is_absent
-                           : *version == LogIndex(condition.version());
+                           : *version == LogIndex(condition.version);
     if (holds) continue;
     outcome = {Code::kConditionFailed, *version};
     outcome.SetRefusal({.operation = static_cast<std::uint32_t>(i)});

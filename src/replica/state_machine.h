@@ -17,6 +17,7 @@
 #include "ringfort/status.h"
 #include "storage/encoding.h"
 #include "storage/shard_store.h"
+#include "wire/command_codec.h"
 
 namespace ringfort::replica {
 
@@ -97,23 +98,23 @@ class StateMachine final : private storage::MemoryState {
     [[nodiscard]] bool IsInDeletedRange(const std::string& key) const;
   };
   Result<Outcome> ApplyEntry(const raft::Entry& entry, Batch* batch);
-  Outcome OpenSession(LogIndex index, const proto::Command& command);
-  Outcome KeepSession(LogIndex index, const proto::Command& command);
-  Result<Outcome> ApplyWrite(LogIndex index, const proto::Command& command, Batch* batch);
+  Outcome OpenSession(LogIndex index, const wire::Command& command);
+  Outcome KeepSession(LogIndex index, const wire::Command& command);
+  Result<Outcome> ApplyWrite(LogIndex index, const wire::Command& command, Batch* batch);
   /// Whether its conditions hold; then stages what it changes, all or nothing.
-  Result<Outcome> Decide(LogIndex index, const proto::Write& write, Batch* batch);
+  Result<Outcome> Decide(LogIndex index, const wire::Write& write, Batch* batch);
   /// Refused where a condition does not hold.
-  Result<Outcome> CheckConditions(LogIndex index, const proto::Write& write, Batch* batch) const;
+  Result<Outcome> CheckConditions(LogIndex index, const wire::Write& write, Batch* batch) const;
   /// Stages what the operation does to its entry, or refuses it.
-  Status Change(LogIndex index, const proto::Operation& operation, Batch* batch,
+  Status Change(LogIndex index, const wire::Operation& operation, Batch* batch,
                 Outcome* outcome) const;
   /// Notes what lies under the key of the operation, for the answer.
-  Status NotePrevious(const proto::Operation& operation, Batch* batch, Outcome* outcome) const;
+  Status NotePrevious(const wire::Operation& operation, Batch* batch, Outcome* outcome) const;
   /// What the number in the entry `old`, or null, becomes; none: refused.
-  static std::optional<std::int64_t> Increment(const proto::Increment& counter,
+  static std::optional<std::int64_t> Increment(const wire::Increment& counter,
                                                const storage::Value* old, Outcome* outcome);
   /// When what the operation leaves behind ends, where `old` is there now or null.
-  [[nodiscard]] ShardTime ExpiryOf(const proto::Operation& operation,
+  [[nodiscard]] ShardTime ExpiryOf(const wire::Operation& operation,
                                    const storage::Value* old) const;
   /// What lies under the key, expired or not, with the batch's own changes seen; none when nothing
   /// does.

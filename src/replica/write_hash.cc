@@ -1,46 +1,44 @@
 #include "replica/write_hash.h"
 
 #include <algorithm>
-#include <string>
 
 #include "base/bytes.h"
 #include "base/hash.h"
 
 namespace ringfort::replica {
+namespace {
 
-std::uint64_t HashOf(const proto::Write& write) {
+/// Of the numbers, each as 64 bits.
+std::uint64_t HashNumbers(std::uint64_t seed, auto... numbers) {
+  char bytes[sizeof...(numbers) * sizeof(std::uint64_t)];
+  char* next = bytes;
+  for (const std::uint64_t number : {static_cast<std::uint64_t>(numbers)...}) {
+    StoreLittle(next, number);
+    next += sizeof(number);
+  }
+  return Hash64({bytes, sizeof(bytes)}, seed);
+}
+
+}  // namespace
+
+std::uint64_t HashOf(const wire::Write& write) {
   std::uint64_t hash = 0;
-  std::string fixed;
-  for (const proto::Operation& operation : write.operations()) {
-    const proto::Key& key = operation.key();
+  for (const wire::Operation& operation : write.operations) {
     // The lengths, so that no bytes can move from one part to the next.
-    fixed.clear();
-    AppendLittle(&fixed, static_cast<std::uint64_t>(operation.kind()));
-    AppendLittle(&fixed, static_cast<std::uint64_t>(operation.condition().kind()));
-    AppendLittle(&fixed, operation.condition().version());
-    AppendLittle(&fixed, static_cast<std::uint64_t>(key.shard_key().size()));
-    AppendLittle(&fixed, static_cast<std::uint64_t>(key.sort_key().size()));
-    hash = Hash64(fixed, hash);
-    hash = Hash64(key.shard_key(), hash);
-    hash = Hash64(key.sort_key(), hash);
-    hash = Hash64(operation.value(), hash);
-    if (operation.has_expiry()) {
-      fixed.clear();
-      AppendLittle(&fixed, operation.expiry().ttl_ms());
-      AppendLittle(&fixed, std::uint64_t{operation.expiry().keep()});
-      hash = Hash64(fixed, hash);
+    hash = HashNumbers(hash, operation.kind, operation.condition.kind, operation.condition.version,
+                       operation.shard_key.size(), operation.sort_key.size());
+    hash = Hash64(operation.shard_key, hash);
+    hash = Hash64(operation.sort_key, hash);
+    hash = Hash64(operation.value, hash);
+    if (const auto& expiry = operation.expiry) {
+      hash = HashNumbers(hash, expiry->ttl_ms, expiry->keep);
     }
-    if (operation.has_end()) hash = Hash64(operation.end(), hash + 1);
-    if (!operation.has_increment()) continue;
-    const proto::Increment& counter = operation.increment();
-    fixed.clear();
-    AppendLittle(&fixed, static_cast<std::uint64_t>(counter.by()));
-    AppendLittle(&fixed, static_cast<std::uint64_t>(counter.initial()));
-    AppendLittle(&fixed, std::uint64_t{counter.has_floor()});
-    AppendLittle(&fixed, static_cast<std::uint64_t>(counter.floor()));
-    AppendLittle(&fixed, std::uint64_t{counter.has_ceiling()});
-    AppendLittle(&fixed, static_cast<std::uint64_t>(counter.ceiling()));
-    hash = Hash64(fixed, hash);
+    if (operation.end) hash = Hash64(*operation.end, hash + 1);
+    if (const auto& counter = operation.increment) {
+      hash = HashNumbers(hash, counter->by, counter->initial, counter->floor.has_value(),
+                         counter->floor.value_or(0), counter->ceiling.has_value(),
+                         counter->ceiling.value_or(0));
+    }
   }
   return std::max<std::uint64_t>(hash, 1);
 }

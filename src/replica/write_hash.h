@@ -3,13 +3,13 @@
 
 #include <cstdint>
 
-#include "ringfort/client.pb.h"
+#include "wire/command_codec.h"
 
 namespace ringfort::replica {
 
 /// A number for what the write does, whatever its session and sequence are: equal for each try of
 /// it. Never 0. Stored with outcomes, so it is a disk format: what a release adds to an operation
 /// counts only where it is set. Pure.
-std::uint64_t HashOf(const proto::Write& write);
+std::uint64_t HashOf(const wire::Write& write);
 
 }  // namespace ringfort::replica

@@ -9,23 +9,33 @@ namespace {
 // the next start.
 constexpr std::uint64_t kMemberBytesMin = std::uint64_t{256} << 10;
 constexpr std::uint64_t kMemberBytesMax = std::uint64_t{32} << 20;
+// RocksDB takes so many in a few milliseconds, for which the shard's writes wait.
+constexpr std::uint64_t kRecentBytesMax = std::uint64_t{512} << 10;
 
 }  // namespace
 
 void FlushPolicy::Add(Member* member) {
   const std::lock_guard lock(mutex_);
   members_.insert(member);
+  ShareRecentBytes();
 }
 
 void FlushPolicy::Remove(Member* member) {
   const std::lock_guard lock(mutex_);
   members_.erase(member);
+  unflushed_bytes_ -= member->unflushed_bytes();
+  ShareRecentBytes();
+}
+
+void FlushPolicy::ShareRecentBytes() {
+  recent_bytes_max_ = std::min(kRecentBytesMax, bytes_max_ / 4 / (members_.size() + 1));
 }
 
 // What is being flushed already counts until it is done: only the rest can be made less by another
-// flush.
+// flush. Overwritten keys may take no memory, but a start replays them all the same.
 bool FlushPolicy::IsOverBudget() const {
-  const std::uint64_t growing = memory_->mutable_memtable_memory_usage();
+  const std::uint64_t growing =
+      std::max<std::uint64_t>(memory_->mutable_memtable_memory_usage(), unflushed_bytes_);
   return growing >= bytes_max_ / 8 * 7 ||
          (growing >= bytes_max_ / 2 && memory_->memory_usage() >= bytes_max_);
 }

@@ -2,6 +2,7 @@
 // (rocks_options.cc), since the last batch before a flush is the store's [log.last-batch].
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -17,7 +18,7 @@ class FlushPolicy {
  public:
   class Member {
    public:
-    /// Roughly what a flush would free. Thread-safe.
+    /// Roughly what was applied since the last flush began. Thread-safe.
     [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
     /// Begins a flush, unless something is being applied. Never waits.
     virtual void TryFlush() = 0;
@@ -33,6 +34,11 @@ class FlushPolicy {
   void Add(Member* member);
   void Remove(Member* member);
 
+  /// A member's unflushed_bytes() have changed by so many.
+  void CountUnflushed(std::int64_t bytes) { unflushed_bytes_ += static_cast<std::uint64_t>(bytes); }
+  /// How many bytes of RecentWrites each member may hold.
+  [[nodiscard]] std::uint64_t recent_bytes_max() const { return recent_bytes_max_; }
+
   /// Something was applied to the member: whether it is to be flushed now. Where all together have
   /// too much, another may be, which is flushed here.
   [[nodiscard]] bool IsDue(const Member* member);
@@ -41,9 +47,13 @@ class FlushPolicy {
 
  private:
   [[nodiscard]] bool IsOverBudget() const;
+  /// With mutex_.
+  void ShareRecentBytes();
 
   const std::shared_ptr<const rocksdb::WriteBufferManager> memory_;
   const std::uint64_t bytes_max_;
+  std::atomic<std::uint64_t> unflushed_bytes_{0};
+  std::atomic<std::uint64_t> recent_bytes_max_{0};
   std::mutex mutex_;
   std::set<Member*> members_;  // Guarded by mutex_.
 };

@@ -13,6 +13,7 @@
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
+#include "base/random.h"
 #include "rocks/rocks_status.h"
 #include "storage/encoding.h"
 
@@ -35,12 +36,17 @@ constexpr std::uint64_t kSkippedInMemoryMax = 64;
 /// What an entry of a memtable takes beside its bytes.
 constexpr std::size_t kMemtableOverhead = 48;
 
+/// A larger value costs more to copy than to insert.
+constexpr std::size_t kRecentValueBytesMax = 2048;
+/// More recent writes than these are drained in the pool.
+constexpr std::size_t kDrainOnLoopMax = 256;
+
 /// Entries of a range that are deleted one by one, as far as memory shows them: every read looks at
 /// the ranges that were deleted whole, until they are compacted away.
 constexpr std::uint32_t kFewEntries = 64;
 /// What such a range counts for, so that a memtable is flushed before it has thousands: each one
 /// that is added has all of them sorted anew for the next read.
-constexpr std::size_t kRangeBytes = std::size_t{64} << 10;
+constexpr std::int64_t kRangeBytes = std::int64_t{64} << 10;
 
 /// One less than where RocksDB slows writes down (level0_slowdown_writes_trigger).
 constexpr unsigned long kLevel0TablesMax = 19;
@@ -149,7 +155,11 @@ Result<std::unique_ptr<RocksShard>> RocksShard::Open(ShardPlace place) {
 }
 
 RocksShard::RocksShard(ShardPlace place, Applied applied)
-    : place_(place), rows_(place.cache), written_(applied), applied_(applied) {
+    : place_(place),
+      rows_(place.cache),
+      written_(applied),
+      applied_(applied),
+      recent_share_(40 + Random(place.family->GetID()).Below(61)) {
   place_.flushes->Add(this);
 }
 
@@ -170,6 +180,12 @@ Result<Applied> RocksShard::ReadApplied(ShardPlace place, rocksdb::ReadTier tier
 }
 
 Result<std::optional<std::string>> RocksShard::Get(std::string_view key, ReadDepth depth) const {
+  {
+    const std::lock_guard lock(mutex_);
+    if (const auto* const recent = recent_.Find(key)) {
+      return std::optional<std::string>(recent->value);
+    }
+  }
   if (std::optional<std::string> row = rows_.Find(key)) return row;
   const RowCache::Moment moment = rows_.now();
   std::string value;
@@ -189,8 +205,25 @@ Result<std::optional<std::string>> RocksShard::Get(std::string_view key, ReadDep
   return std::optional<std::string>(std::move(value));
 }
 
+Status RocksShard::DrainForRead(ReadDepth depth) const {
+  {
+    const std::lock_guard lock(mutex_);
+    if (recent_.size() == 0) return {};
+  }
+  if (depth == ReadDepth::kDisk) {
+    const std::lock_guard lock(applying_);
+    return Drain(/*may_wait=*/true);
+  }
+  const std::unique_lock lock(applying_, std::try_to_lock);
+  if (lock.owns_lock() && recent_.size() <= kDrainOnLoopMax && Drain(/*may_wait=*/false).ok()) {
+    return {};
+  }
+  return {Code::kUnavailable, "recent writes have to be sorted first (read in the pool)"};
+}
+
 Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) const {
   if (query.end.has_value() && *query.end <= query.begin) return RangePage();
+  if (Status drained = DrainForRead(depth); !drained.ok()) return drained;
   const rocksdb::Slice lower(query.begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
@@ -293,7 +326,7 @@ rocksdb::WriteBatch RocksShard::BatchOf(const std::vector<Mutation>& mutations) 
   return batch;
 }
 
-Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) {
+Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) const {
   rocksdb::WriteBatch batch = BatchOf(mutations);
   RowCache::Writing writing(&rows_, mutations);
   rocksdb::WriteOptions options;
@@ -310,16 +343,53 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
     return error;
   }
   writing.SetDone();
-  unflushed_bytes_ += batch.GetDataSize() + batch.Count() * kMemtableOverhead;
-  if (batch.HasDeleteRange()) {
-    unflushed_bytes_ +=
-        kRangeBytes * static_cast<std::size_t>(std::ranges::count_if(mutations, IsRange));
-  }
+  if (batch.HasDeleteRange())
+    CountUnflushed(kRangeBytes * std::ranges::count_if(mutations, IsRange));
   return {};
+}
+
+Status RocksShard::Drain(bool may_wait) const {
+  if (recent_.size() == 0) return {};
+  if (Status status = Write(recent_.Sorted(), may_wait); !status.ok()) return status;
+  const std::lock_guard lock(mutex_);
+  recent_.Clear();  // Only now: a get finds each of them here or there.
+  return {};
+}
+
+Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) {
+  const std::size_t room = place_.flushes->recent_bytes_max() * recent_share_ / 100;
+  const std::size_t bytes = RecentWrites::BytesOf(mutations);
+  const bool are_small = bytes <= room && std::ranges::none_of(mutations, [](const Mutation& one) {
+                           return IsRange(one) || one.value.size() > kRecentValueBytesMax;
+                         });
+  if (!are_small || recent_.bytes() + bytes > room) {
+    if (!may_wait && recent_.size() > kDrainOnLoopMax) {
+      return {Code::kOverloaded, "recent writes have to be sorted first (apply in the pool)"};
+    }
+    if (Status drained = Drain(may_wait); !drained.ok()) return drained;
+  }
+  if (are_small) {
+    const std::lock_guard lock(mutex_);
+    recent_.Add(mutations);
+  } else if (Status written = Write(mutations, may_wait); !written.ok()) {
+    return written;
+  }
+  std::size_t applied_bytes = 0;
+  for (const Mutation& one : mutations) {
+    applied_bytes += kMemtableOverhead + one.key.size() + one.value.size();
+  }
+  CountUnflushed(static_cast<std::int64_t>(applied_bytes));
+  return {};
+}
+
+void RocksShard::CountUnflushed(std::int64_t bytes) const {
+  unflushed_bytes_ += static_cast<std::uint64_t>(bytes);
+  place_.flushes->CountUnflushed(bytes);
 }
 
 Status RocksShard::WriteLast(bool may_wait) {
   if (Status health = place_.errors->health(); !health.ok()) return health;
+  if (Status drained = Drain(may_wait); !drained.ok()) return drained;
   std::vector<Mutation> last = state_ == nullptr ? left_behind_ : state_->Unwritten();
   const Applied now = applied();
   if (last.empty() && now == written_) return {};
@@ -350,7 +420,7 @@ Status RocksShard::BeginFlush(bool may_wait) {
     place_.errors->Record(error);
     return error;
   }
-  unflushed_bytes_ = 0;
+  CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
   return {};
 }
 
@@ -371,9 +441,7 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
   if (Status health = place_.errors->health(); !health.ok()) return health;
   if (Status room = MakeRoom(may_wait); !room.ok()) return room;
   if (!mutations.empty()) {
-    if (Status status = Write(mutations, may_wait); !status.ok()) {
-      return status;
-    }
+    if (Status status = Store(mutations, may_wait); !status.ok()) return status;
   }
   {
     const std::lock_guard guard(mutex_);
@@ -455,7 +523,8 @@ std::uint64_t RocksShard::size_bytes() const {
   std::uint64_t memory = 0;
   place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kLiveSstFilesSize, &files);
   place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kCurSizeAllMemTables, &memory);
-  return files + memory;
+  const std::lock_guard lock(mutex_);
+  return files + memory + recent_.bytes();
 }
 
 }  // namespace ringfort::rocks

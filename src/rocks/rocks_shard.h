@@ -18,6 +18,7 @@
 #include "rocks/damage_marks.h"
 #include "rocks/flush_policy.h"
 #include "rocks/patient_writes.h"
+#include "rocks/recent_writes.h"
 #include "rocks/row_cache.h"
 #include "storage/shard_store.h"
 
@@ -43,6 +44,9 @@ struct ShardPlace {
 /// An Apply writes no mark. The applied mark and the attached state are written in the last batch
 /// before a flush, and nothing comes between the two: else flushed data would be ahead of their
 /// mark, and what is replayed after a crash would be judged by its own future [log.last-batch].
+///
+/// Small writes wait in RecentWrites, where gets find them. They go to RocksDB in one batch: when
+/// they are many, and before anything else is written or a range is read.
 class RocksShard final : public storage::ShardData, private FlushPolicy::Member {
  public:
   /// Reads the applied mark, from disk where it has to.
@@ -83,6 +87,9 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
   void TryFlush() override;
 
+  /// Before a range is read. kUnavailable: not at that depth.
+  Status DrainForRead(storage::ReadDepth depth) const;
+
   // With applying_.
 
   Status MakeRoom(bool may_wait);
@@ -90,7 +97,12 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   /// Deletes the entries of the range one by one; false: they are many, or not all in memory.
   bool DeleteFew(const storage::Mutation& range, rocksdb::WriteBatch* batch) const;
   /// kOverloaded when it would have to wait and may not.
-  Status Write(const std::vector<storage::Mutation>& mutations, bool may_wait);
+  Status Write(const std::vector<storage::Mutation>& mutations, bool may_wait) const;
+  /// Writes recent_, and empties it. Changes nothing that a reader sees.
+  Status Drain(bool may_wait) const;
+  /// Into recent_ where they fit, else behind it into RocksDB.
+  Status Store(const std::vector<storage::Mutation>& mutations, bool may_wait);
+  void CountUnflushed(std::int64_t bytes) const;
   /// Writes the applied mark and what the attached state has not written yet, if anything has
   /// changed.
   Status WriteLast(bool may_wait);
@@ -101,15 +113,19 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
 
   const ShardPlace place_;
   mutable RowCache rows_;
-  std::atomic<std::uint64_t> unflushed_bytes_{0};
+  mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
   /// Held while something is written to the column family.
-  std::mutex applying_;
+  mutable std::mutex applying_;
   storage::MemoryState* state_ = nullptr;  // Guarded by applying_.
   /// What a state that was detached had not written.
   std::vector<storage::Mutation> left_behind_;  // Guarded by applying_.
   storage::Applied written_;                    // Guarded by applying_.
   mutable std::mutex mutex_;
   storage::Applied applied_;  // Guarded by mutex_.
+  /// Changed with both mutexes, searched with mutex_.
+  mutable RecentWrites recent_;
+  /// Of what it may hold, in per cent: replicas that fill up alike do not drain all at once.
+  const std::uint64_t recent_share_;
 };
 
 }  // namespace ringfort::rocks

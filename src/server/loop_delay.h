@@ -27,7 +27,7 @@ class LoopDelay {
 
  private:
   void Wait(env::Loop* loop) {
-    const MonotonicTime due = loop->Now() + kPause;
+    const MonotonicTime due = NextMultiple(loop->Now(), kPause);
     loop->RunAt(due, [this, loop, due] {
       delays_.Count(std::max(loop->Now() - due, Duration(0)));
       Wait(loop);

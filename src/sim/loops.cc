@@ -56,6 +56,10 @@ void SimLoop::Run(env::Task task) {
   events_->At(busy_until_, process_, "post", std::move(task));
 }
 
+void SimLoop::PostAfterOthers(env::Task task) {
+  RunAt(Now() + Between(random_, Duration(0), std::chrono::milliseconds(2)), std::move(task));
+}
+
 env::TimerId SimLoop::RunAt(MonotonicTime when, env::Task task) {
   const env::TimerId timer = ++last_timer_;
   pending_.insert(timer);

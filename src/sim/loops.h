@@ -45,6 +45,7 @@ class SimLoop final : public env::Loop {
       : events_(events), process_(process), clock_(clock), random_(random) {}
 
   void Post(env::Task task) override;
+  void PostAfterOthers(env::Task task) override;
   [[nodiscard]] MonotonicTime Now() const override { return clock_->Now(); }
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;
   void Cancel(env::TimerId timer) override { pending_.erase(timer); }

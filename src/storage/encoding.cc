@@ -32,12 +32,13 @@ Status Corrupt(const char* what) {
 /// 0x01 | shard key, escaped; with room for `reserve` more bytes.
 std::string DataKeyStart(std::string_view shard_key, std::size_t reserve) {
   std::string raw;
-  raw.reserve(1 + shard_key.size() + 8 + reserve);
+  raw.reserve(1 + shard_key.size() + 2 + reserve);
   raw.push_back(SpaceByte(KeySpace::kData));
-  for (const char byte : shard_key) {
-    raw.push_back(byte);
-    if (byte == kZero) raw.push_back(kZeroEscaped);
+  for (std::size_t zero = 0; (zero = shard_key.find(kZero)) != std::string_view::npos;) {
+    raw.append(shard_key.substr(0, zero + 1)).push_back(kZeroEscaped);
+    shard_key.remove_prefix(zero + 1);
   }
+  raw.append(shard_key);
   return raw;
 }
 

@@ -59,7 +59,8 @@ constexpr Part kPeerMessage[] = {
     {13, kReport},   {14, kOrder},    {15, kMapQuestion}, {16, kMapAnswer}, {20, kEpoch},
 };
 
-/// False: there are more than `left`. What cannot be read ends the count.
+/// False: there are more than `left`, or they cannot be counted. (Protozero reads lengths that
+/// protobuf refuses.)
 bool Count(CodedInputStream* in, std::span<const Part> parts, std::size_t* left) {
   while (const std::uint32_t tag = in->ReadTag()) {
     const auto part = std::ranges::find(
@@ -67,14 +68,14 @@ bool Count(CodedInputStream* in, std::span<const Part> parts, std::size_t* left)
     const bool has_length =
         WireFormatLite::GetTagWireType(tag) == WireFormatLite::WIRETYPE_LENGTH_DELIMITED;
     if (part == parts.end() || !has_length) {
-      if (!WireFormatLite::SkipField(in, tag)) return true;
+      if (!WireFormatLite::SkipField(in, tag)) return false;
       continue;
     }
     if ((*left)-- == 0) return false;
     int bytes = 0;
-    if (!in->ReadVarintSizeAsInt(&bytes)) return true;
+    if (!in->ReadVarintSizeAsInt(&bytes)) return false;
     if (part->parts.empty()) {
-      if (!in->Skip(bytes)) return true;
+      if (!in->Skip(bytes)) return false;
       continue;
     }
     const auto outer = in->PushLimit(bytes);

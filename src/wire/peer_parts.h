@@ -11,7 +11,7 @@ inline constexpr std::size_t kPeerPartsMax = std::size_t{1} << 20;
 
 /// Whether the message is small enough in parts to be parsed. A part may have two bytes and become
 /// an object of a hundred: a frame of them was 1.1 GB. Pure; costs little beside the parsing. What
-/// is no proto::PeerMessage may get either answer: the parser refuses it.
+/// is no proto::PeerMessage passes only where all its parts could be counted.
 bool IsPeerMessageSmall(std::string_view message);
 
 }  // namespace ringfort::wire

@@ -10,8 +10,10 @@
 #include "ringfort/client.pb.h"
 #include "ringfort/limits.h"
 #include "ringfort/peer.pb.h"
+#include "wire/command_codec.h"
 #include "wire/frame.h"
 #include "wire/map_codec.h"
+#include "wire/raft_batch.h"
 #include "wire/raft_codec.h"
 #include "wire/status_codec.h"
 
@@ -21,11 +23,13 @@ namespace {
 /// What a node does with a payload of each type.
 void TakePayload(std::string_view payload) {
   const std::string bytes(payload);
-  proto::PeerMessage peer;
-  if (peer.ParseFromString(bytes)) {
-    for (proto::RaftMessage& message : *peer.mutable_raft()->mutable_messages()) {
-      static_cast<void>(DecodeMessage(std::move(message)));
-    }
+  if (const auto batch = SplitBatch(payload); batch.ok()) {
+    for (const std::string_view message : *batch) static_cast<void>(DecodeMessage(message));
+  }
+  if (const auto command = DecodeCommand(payload);
+      command && command->body != proto::Command::BODY_NOT_SET) {
+    const SharedBytes again = EncodeCommand(*command);
+    RF_CHECK(EncodeCommand(DecodeCommand(again.view()).value()) == again);
   }
   proto::Members members;
   if (members.ParseFromString(bytes)) static_cast<void>(DecodeMembers(members));

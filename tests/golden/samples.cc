@@ -659,7 +659,8 @@ void AddSessions(std::vector<Sample>* out) {
   command.set_drawn_session(0x9d1f03a755c2e810);
   Add(out, "command/open_session/1", command);
   replica::Session session = SomeSession();
-  for (auto& [sequence, outcome] : session.outcomes) outcome.write = replica::HashOf(SomeWrite());
+  for (auto& [sequence, outcome] : session.outcomes)
+    outcome.write = replica::HashOf(wire::ViewOf(SomeWrite()));
   AddSession(out, "storage/session/1", session);
   proto::PeerMessage peer;
   peer.mutable_snapshot()->mutable_begin()->set_level(1);

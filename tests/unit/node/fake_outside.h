@@ -26,6 +26,13 @@ class StoppedWallClock final : public env::WallClock {
 
 class HandLoop final : public env::Loop {
  public:
+  /// They take a millisecond.
+  bool others_run = false;
+
+  void PostAfterOthers(env::Task task) override {
+    if (!others_run) return Post(std::move(task));
+    RunAt(Now() + std::chrono::milliseconds(1), std::move(task));
+  }
   void Post(env::Task task) override { tasks_.push_back(std::move(task)); }
   [[nodiscard]] MonotonicTime Now() const override { return now_; }
   env::TimerId RunAt(MonotonicTime when, env::Task task) override {

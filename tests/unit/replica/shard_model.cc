@@ -38,8 +38,8 @@ Outcome ShardModel::Apply(LogIndex index, const proto::Command& command) {
     if (newer && first.value() > kLeap) return {Code::kSessionExpired, index};
     session->second.last_used = time_;
     session->second.first_unanswered = std::max(session->second.first_unanswered, first);
-    std::erase_if(session->second.outcomes,
-                  [&](const auto& outcome) { return outcome.first < first; });
+    auto& outcomes = session->second.outcomes;
+    outcomes.erase(outcomes.begin(), outcomes.lower_bound(first));
     return {Code::kOk, index};
   }
   return ApplyWrite(index, command.write(), newer);
@@ -53,7 +53,7 @@ Outcome ShardModel::ApplyWrite(LogIndex index, const proto::Write& write, bool n
   const Sequence first(write.first_unanswered());
   if (sequence < first || sequence < session.first_unanswered)
     return {Code::kSessionExpired, index};
-  const std::uint64_t which = newer ? HashOf(write) : 0;
+  const std::uint64_t which = newer ? HashOf(wire::ViewOf(write)) : 0;
   if (newer && first.value() > kLeap) return {Code::kSessionExpired, index};
   if (newer && session.outcomes.contains(sequence)) {
     const std::uint64_t answered = session.outcomes[sequence].write;
@@ -61,7 +61,7 @@ Outcome ShardModel::ApplyWrite(LogIndex index, const proto::Write& write, bool n
   }
   session.last_used = time_;
   session.first_unanswered = std::max(session.first_unanswered, first);
-  std::erase_if(session.outcomes, [&](const auto& outcome) { return outcome.first < first; });
+  session.outcomes.erase(session.outcomes.begin(), session.outcomes.lower_bound(first));
   if (session.outcomes.contains(sequence)) return session.outcomes[sequence];
   if (session.outcomes.size() >= limits::kUnfinishedWritesMax) return {Code::kOverloaded, index};
   bool holds = true;

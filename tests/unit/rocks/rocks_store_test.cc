@@ -360,6 +360,7 @@ TEST(RocksStore, ARunOfDeletedEntriesIsNotPassedOverInMemory) {
     std::vector<Mutation> mutations;
     for (int i = first; i < last; ++i) mutations.push_back({kind, key(i), {}});
     ASSERT_TRUE(data->Apply(mutations, At(++index), true).ok());
+    ASSERT_TRUE(data->Range({}, ReadDepth::kDisk).ok());  // From here on they are in the memtable.
   };
   for (int version = 0; version < 100; ++version) apply(Mutation::Kind::kPut, 0, 20);
   apply(Mutation::Kind::kDelete, 5, 10);

@@ -7,8 +7,9 @@
 #include <string>
 
 #include "ringfort/limits.h"
+#include "ringfort/peer.pb.h"
 #include "wire/frame.h"
-#include "wire/raft_codec.h"
+#include "wire/raft_batch.h"
 
 namespace ringfort::wire {
 namespace {
@@ -33,9 +34,8 @@ raft::AppendRequest Append(std::size_t entries, std::size_t bytes) {
 }
 
 std::size_t InABatch(const raft::Message& message) {
-  proto::PeerMessage batch;
-  EncodeMessage(ShardId(kMost32), message, batch.mutable_raft()->add_messages());
-  return batch.ByteSizeLong();
+  const ShardMessage one{ShardId(kMost32), message};
+  return EncodeBatch({&one, 1}).size();
 }
 
 TEST(MessageSize, IsABoundAndNoWideOne) {

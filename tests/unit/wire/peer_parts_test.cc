@@ -76,5 +76,12 @@ TEST(PeerParts, WhatIsNoMessageEnds) {
   }
 }
 
+// To protozero a length of 2^32 is one of 0, and it reads on.
+TEST(PeerParts, AreNotHiddenBehindALengthThatProtobufRefuses) {
+  std::string message = "\x0a\x80\x80\x80\x80\x10";
+  for (std::size_t i = 0; i <= kPeerPartsMax; ++i) message.append("\x0a\x00", 2);
+  EXPECT_FALSE(IsPeerMessageSmall(message));
+}
+
 }  // namespace
 }  // namespace ringfort::wire

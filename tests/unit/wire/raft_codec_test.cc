@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raft/members.h"
+#include "wire/raft_batch.h"
 
 namespace ringfort::wire {
 namespace {
@@ -41,10 +42,31 @@ raft::Message Around(raft::Body body) {
   return {ReplicaId(1), ReplicaId(2), Term(3), std::move(body), /*epoch=*/7};
 }
 
-proto::RaftMessage Encoded(const raft::Message& message) {
-  proto::RaftMessage out;
-  EncodeMessage(ShardId(5), message, &out);
-  return out;
+/// As protobuf reads it, which must write the same bytes.
+proto::RaftMessage Encoded(const raft::Message& message, ShardId shard = ShardId(5)) {
+  const ShardMessage one{shard, message};
+  const std::string bytes = EncodeBatch({&one, 1}).Join();
+  proto::PeerMessage read;
+  EXPECT_TRUE(IsBatch(bytes) && read.ParseFromString(bytes));
+  EXPECT_TRUE(read.SerializeAsString() == bytes);
+  return read.raft().messages(0);
+}
+
+Result<ShardMessage> DecodeMessage(const proto::RaftMessage& message) {
+  return wire::DecodeMessage(message.SerializeAsString());
+}
+
+TEST(RaftCodecTest, BytesThatEndEarlyAreNotRead) {
+  const ShardMessage one{ShardId(5), Around(SomeAppend())};
+  const std::string whole = EncodeBatch({&one, 1}).Join();
+  const std::string_view message = SplitBatch(whole).value().at(0);
+  for (std::size_t size = 1; size < whole.size(); ++size) {
+    EXPECT_EQ(SplitBatch(whole.substr(0, size)).status().code(), Code::kCorruption) << size;
+    const std::string part(message.substr(0, size));
+    EXPECT_EQ(wire::DecodeMessage(part).status().code() != Code::kCorruption,
+              proto::RaftMessage().ParseFromString(part))
+        << size;
+  }
 }
 
 TEST(RaftCodecTest, EveryKindComesBackAsItWas) {
@@ -57,6 +79,8 @@ TEST(RaftCodecTest, EveryKindComesBackAsItWas) {
   reply.commit = LogIndex(6);
   reply.suspect = true;
   reply.diverged = true;
+  reply.damaged = true;
+  reply.wants_snapshot = true;
   const std::vector<raft::Body> bodies = {
       raft::VoteRequest{true, LogIndex(8), Term(2), ReplicaId(4)},
       raft::VoteReply{true, true, true, Duration(123'456'789)},
@@ -75,8 +99,6 @@ TEST(RaftCodecTest, EveryKindComesBackAsItWas) {
   }
 }
 
-// Of a newer release: to drop it would be to ask for it for ever.
-// A node of release 0.1.0 says nothing of epochs, and hears nothing of the first.
 TEST(RaftCodecTest, ABatchSharesLargeDataAndSaysTheSame) {
   raft::AppendRequest large = SomeAppend();
   large.entries[0].data = SharedBytes(std::string(20'000, 'x'));
@@ -87,7 +109,7 @@ TEST(RaftCodecTest, ABatchSharesLargeDataAndSaysTheSame) {
                                               {ShardId(3), Around(raft::ReadProbe{11})}};
   proto::PeerMessage plain;
   for (const ShardMessage& one : messages) {
-    EncodeMessage(one.shard, one.message, plain.mutable_raft()->add_messages());
+    *plain.mutable_raft()->add_messages() = Encoded(one.message, one.shard);
   }
   ByteRope batch = EncodeBatch(messages);
   const std::vector<std::string_view> views = batch.views();
@@ -101,6 +123,10 @@ TEST(RaftCodecTest, ABatchSharesLargeDataAndSaysTheSame) {
   ASSERT_TRUE(back.ParseFromString(std::move(batch).Join()));
   ASSERT_EQ(back.raft().messages_size(), 3);
   for (const int i : {0, 1, 2}) {
+    EXPECT_TRUE(back.raft().messages(1).append_request().entries(i).data() ==
+                large.entries[i].data.view());
+  }
+  for (const int i : {0, 1, 2}) {
     EXPECT_EQ(back.raft().messages(i).SerializeAsString(),
               plain.raft().messages(i).SerializeAsString());
   }
@@ -109,6 +135,7 @@ TEST(RaftCodecTest, ABatchSharesLargeDataAndSaysTheSame) {
   EXPECT_EQ(EncodeBatch(small).views().size(), 1U) << "small ones are one string";
 }
 
+// A node of release 0.1.0 says nothing of epochs, and hears nothing of the first.
 TEST(RaftCodecTest, TheFirstEpochIsNotOnTheWire) {
   raft::Message message = Around(raft::TimeoutNow{});
   const std::size_t with_epoch = Encoded(message).ByteSizeLong();
@@ -117,19 +144,20 @@ TEST(RaftCodecTest, TheFirstEpochIsNotOnTheWire) {
   EXPECT_EQ(DecodeMessage(Encoded(message))->message.epoch, 0U);
 }
 
+// Of a newer release: to drop it would be to ask for it for ever.
 TEST(RaftCodecTest, AnEntryOfAnUnknownKindIsTold) {
   proto::RaftMessage newer = Encoded(Around(SomeAppend()));
   newer.mutable_append_request()->mutable_entries(0)->set_kind(3);
-  EXPECT_EQ(DecodeMessage(std::move(newer)).status().code(), Code::kUnsupported);
+  EXPECT_EQ(DecodeMessage(newer).status().code(), Code::kUnsupported);
 }
 
 TEST(RaftCodecTest, RefusesSlicesThatAreNoLog) {
   const proto::RaftMessage good = Encoded(Around(SomeAppend()));
-  ASSERT_TRUE(DecodeMessage(proto::RaftMessage(good)).ok());
+  ASSERT_TRUE(DecodeMessage(good).ok());
   const auto refused = [&](const auto& damage) {
     proto::RaftMessage bad = good;
     damage(bad.mutable_append_request());
-    return DecodeMessage(std::move(bad)).status().code() == Code::kInvalidArgument;
+    return DecodeMessage(bad).status().code() == Code::kInvalidArgument;
   };
   using Append = proto::AppendRequest;
   EXPECT_TRUE(refused([](Append* a) { a->mutable_entries(1)->set_index(7); })) << "gap";
@@ -158,7 +186,7 @@ TEST(RaftCodecTest, RefusesMessagesWithoutWhatEveryMessageHas) {
     if (missing == 1) bad.clear_to();
     if (missing == 2) bad.clear_term();
     if (missing == 3) bad.clear_read_probe();
-    EXPECT_EQ(DecodeMessage(std::move(bad)).status().code(), Code::kInvalidArgument) << missing;
+    EXPECT_EQ(DecodeMessage(bad).status().code(), Code::kInvalidArgument) << missing;
   }
 }
 
@@ -171,7 +199,7 @@ TEST(RaftCodecTest, ARefusalInTermZeroIsTaken) {
 TEST(RaftCodecTest, ABoundThatOverflowsIsRefused) {
   proto::RaftMessage bad = Encoded(Around(raft::VoteReply{}));
   bad.mutable_vote_reply()->set_lockout_left_ns(UINT64_MAX);
-  EXPECT_FALSE(DecodeMessage(std::move(bad)).ok());
+  EXPECT_FALSE(DecodeMessage(bad).ok());
 }
 
 TEST(RaftCodecTest, MembersComeBackAndBadOnesDoNot) {

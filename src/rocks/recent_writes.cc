@@ -1,0 +1,70 @@
+#include "rocks/recent_writes.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/bytes.h"
+
+namespace ringfort::rocks {
+
+std::size_t RecentWrites::BytesOf(const std::vector<storage::Mutation>& mutations) {
+  constexpr std::size_t kIndexBytes = 48;
+  std::size_t bytes = 0;
+  for (const storage::Mutation& one : mutations) {
+    bytes += sizeof(Row) + kIndexBytes + one.key.size() + one.value.size();
+  }
+  return bytes;
+}
+
+void RecentWrites::Add(const std::vector<storage::Mutation>& mutations) {
+  if (held_ == nullptr) held_ = std::make_unique<Held>();
+  for (const auto& [kind, key, value] : mutations) {
+    char* const copy = static_cast<char*>(held_->memory.allocate(key.size() + value.size(), 1));
+    Row& row = held_->rows.emplace_back();
+    row.key = {copy, key.copy(copy, key.size())};
+    if (kind != storage::Mutation::Kind::kPut) continue;
+    row.value.emplace(copy + key.size(), value.copy(copy + key.size(), value.size()));
+  }
+  held_->bytes += BytesOf(mutations);
+}
+
+const RecentWrites::Row* RecentWrites::Find(std::string_view key) {
+  if (held_ == nullptr) return nullptr;
+  for (std::size_t& next = held_->indexed; next < held_->rows.size(); ++next) {
+    held_->newest[held_->rows[next].key] = next;
+  }
+  const auto found = held_->newest.find(key);
+  return found == held_->newest.end() ? nullptr : &held_->rows[found->second];
+}
+
+std::vector<storage::Mutation> RecentWrites::Sorted() const {
+  using Kind = storage::Mutation::Kind;
+  if (size() == 0) return {};
+  // Most comparisons are decided by the eight bytes behind what all keys share.
+  std::string_view shared = held_->rows.front().key;
+  for (const Row& row : held_->rows) {
+    shared = {shared.begin(), std::ranges::mismatch(shared, row.key).in1};
+  }
+  std::vector<std::pair<std::uint64_t, const Row*>> order;
+  order.reserve(size());
+  for (const Row& row : held_->rows) {
+    char next[sizeof(std::uint64_t)] = {};
+    row.key.copy(next, sizeof(next), shared.size());
+    order.emplace_back(LoadBig<std::uint64_t>(next), &row);
+  }
+  std::ranges::sort(order, [](const auto& a, const auto& b) {
+    if (a.first != b.first) return a.first < b.first;
+    const int keys = a.second->key.compare(b.second->key);
+    return keys != 0 ? keys < 0 : a.second > b.second;  // The newest first.
+  });
+  std::vector<storage::Mutation> sorted;
+  sorted.reserve(order.size());
+  for (const auto& [abbreviation, row] : order) {
+    if (!sorted.empty() && sorted.back().key == row->key) continue;
+    sorted.push_back({row->value ? Kind::kPut : Kind::kDelete, std::string(row->key),
+                      std::string(row->value.value_or(""))});
+  }
+  return sorted;
+}
+
+}  // namespace ringfort::rocks

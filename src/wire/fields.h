@@ -1,0 +1,129 @@
+// Protobuf's encoding, read and written without its objects: for what every put passes. The files
+// in proto/ stay the definition, and tests compare with what protobuf itself makes of them.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <protozero/pbf_reader.hpp>
+#include <string_view>
+
+#include "base/byte_rope.h"
+#include "base/bytes.h"
+
+namespace ringfort::wire {
+
+// A field's number together with its wire type.
+constexpr std::uint32_t VarintTag(int number) {
+  return protozero::tag_and_type(number, protozero::pbf_wire_type::varint);
+}
+constexpr std::uint32_t Fixed64Tag(int number) {
+  return protozero::tag_and_type(number, protozero::pbf_wire_type::fixed64);
+}
+constexpr std::uint32_t BytesTag(int number) {
+  return protozero::tag_and_type(number, protozero::pbf_wire_type::length_delimited);
+}
+
+/// Throws protozero::exception where the bytes are no message: whoever makes the first one catches.
+using FieldReader = protozero::pbf_reader;
+
+inline std::string_view ReadBytes(FieldReader* in) {
+  const protozero::data_view bytes = in->get_view();
+  return {bytes.data(), bytes.size()};
+}
+/// (Protozero's own looks at the first byte only, and before it knows that there is one.)
+inline bool ReadBool(FieldReader* in) {
+  return in->get_uint64() != 0;
+}
+
+/// From here on, bytes are shared with a rope and not copied into it.
+inline constexpr std::size_t kSharedBytesMin = std::size_t{16} << 10;
+
+/// Takes what a FieldWriter would write, and counts it.
+class CountingSink {
+ public:
+  void Varint(std::uint64_t value) { bytes_ += (std::bit_width(value | 1) + 6U) / 7U; }
+  void Append(std::string_view bytes) { bytes_ += bytes.size(); }
+  void Append(const SharedBytes& bytes) {
+    bytes_ += bytes.size();
+    if (bytes.size() >= kSharedBytesMin) shared_bytes_ += bytes.size();
+  }
+
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] std::size_t shared_bytes() const { return shared_bytes_; }
+
+ private:
+  std::size_t bytes_ = 0;
+  std::size_t shared_bytes_ = 0;
+};
+
+/// Writes into memory that has room for what was counted, less what is shared.
+class MemorySink {
+ public:
+  /// `rope` gets what is shared, behind all that was written before it. Null: nothing is.
+  explicit MemorySink(char* begin, ByteRope* rope = nullptr)
+      : begin_(begin), next_(begin), rope_(rope) {}
+
+  void Varint(std::uint64_t value) { next_ += protozero::add_varint_to_buffer(next_, value); }
+  void Append(std::string_view bytes) { next_ += bytes.copy(next_, bytes.size()); }
+  void Append(const SharedBytes& bytes) {
+    if (bytes.size() < kSharedBytesMin) return Append(bytes.view());
+    rope_->end()->append(begin_, next_);
+    rope_->Append(bytes);
+    next_ = begin_;
+  }
+
+  /// Written since the last bytes that were shared.
+  [[nodiscard]] std::size_t bytes() const { return static_cast<std::size_t>(next_ - begin_); }
+
+ private:
+  char* begin_;
+  char* next_;
+  ByteRope* rope_;
+};
+
+/// Writes fields as proto3 does: zero and empty ones are left out, unless they are `optional`.
+/// (Protozero's writer moves a message's bytes once for each message around it.)
+template <typename Sink>
+struct FieldWriter {
+  void Varint(int number, std::uint64_t value) {
+    if (value != 0) OptionalVarint(number, value);
+  }
+  void OptionalVarint(int number, std::uint64_t value) {
+    sink.Varint(VarintTag(number));
+    sink.Varint(value);
+  }
+  void Fixed64(int number, std::uint64_t value) {
+    if (value == 0) return;
+    char bytes[sizeof(value)];
+    StoreLittle(bytes, value);
+    sink.Varint(Fixed64Tag(number));
+    sink.Append(std::string_view(bytes, sizeof(bytes)));
+  }
+  void Bytes(int number, const auto& bytes) {
+    if (bytes.size() != 0) OptionalBytes(number, bytes);
+  }
+  void OptionalBytes(int number, const auto& bytes) {
+    sink.Varint(BytesTag(number));
+    sink.Varint(bytes.size());
+    sink.Append(bytes);
+  }
+  /// `write` is given a FieldWriter of any sink, perhaps twice, and writes the same each time.
+  void Message(int number, const auto& write) {
+    sink.Varint(BytesTag(number));
+    if constexpr (std::is_same_v<Sink, CountingSink>) {
+      const std::size_t before = sink.bytes();
+      write(*this);
+      sink.Varint(sink.bytes() - before);
+    } else {
+      FieldWriter<CountingSink> counter;
+      write(counter);
+      sink.Varint(counter.sink.bytes());
+      write(*this);
+    }
+  }
+
+  Sink sink;
+};
+
+}  // namespace ringfort::wire

@@ -1,0 +1,147 @@
+// Nobody can tell whether a write is in RocksDB already, or still waits before it.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "base/random.h"
+#include "rocks/rocks_store.h"
+#include "storage/encoding.h"
+#include "tests/unit/rocks/scratch_dir.h"
+
+namespace ringfort::rocks {
+namespace {
+
+class RecentWritesTest : public testing::Test {
+ protected:
+  using Kind = storage::Mutation::Kind;
+  using Depth = storage::ReadDepth;
+  using Map = std::map<std::string, std::string>;
+
+  /// After a crash, if it was open.
+  void Open(std::uint64_t write_buffer_bytes) {
+    data_.reset();
+    store_.reset();
+    Options options = scratch_.options();
+    options.flush_on_close_for = {};
+    options.write_buffer_bytes = write_buffer_bytes;
+    store_ = RocksStore::Open(options).value();
+    data_ = OpenShard(0);
+  }
+  std::shared_ptr<storage::ShardData> OpenShard(std::uint32_t shard) {
+    const storage::ShardStore::Name name{ShardId(shard), storage::Generation(1)};
+    EXPECT_TRUE(store_->Create({name}).ok());
+    return store_->Open(name).value();
+  }
+  /// As a replica does it.
+  void Apply(const std::vector<storage::Mutation>& mutations) {
+    const storage::Applied next = At(data_->applied().index.value() + 1);
+    Status status = data_->Apply(mutations, next, /*may_wait=*/false);
+    if (status.code() == Code::kOverloaded) status = data_->Apply(mutations, next, true);
+    ASSERT_TRUE(status.ok()) << status.ToString();
+  }
+  [[nodiscard]] Map ReadAll() const {
+    const storage::KeyRange range = storage::SpaceRange(storage::KeySpace::kData);
+    const storage::RangeQuery query{.begin = range.begin, .end = range.end, .entries_max = 10'000};
+    auto page = data_->Range(query, Depth::kMemory);
+    if (!page.ok()) page = data_->Range(query, Depth::kDisk);
+    Map all;
+    for (const auto& [key, value] : page->entries) all[key] = value;
+    return all;
+  }
+
+  /// Keys that share long beginnings, end in zeros, and begin others.
+  static std::string DrawKey(Random& random) {
+    std::string key(1, "ab\xff"[random.Below(3)]);
+    key.append(random.Below(12), '\0');
+    if (random.OneIn(2)) key += static_cast<char>(random.Below(16) * 17);
+    return storage::EncodeDataKey("shard", key);
+  }
+  static storage::Mutation DrawMutation(Random& random) {
+    const std::string key = DrawKey(random);
+    if (random.OneIn(2000)) return {Kind::kDeleteRange, key, key + '\x80'};
+    if (random.OneIn(5)) return {Kind::kDelete, key, ""};
+    if (random.OneIn(2000)) return {Kind::kPut, key, std::string(5000, 'v')};
+    return {Kind::kPut, key, random.OneIn(10) ? "" : std::to_string(random.Next())};
+  }
+  static void Change(const storage::Mutation& by, Map* map) {
+    if (by.kind == Kind::kPut) (*map)[by.key] = by.value;
+    if (by.kind == Kind::kDelete) map->erase(by.key);
+    if (by.kind != Kind::kDeleteRange) return;
+    map->erase(map->lower_bound(by.key), map->lower_bound(by.value));
+  }
+
+  const ScratchDir scratch_;
+  std::unique_ptr<RocksStore> store_;
+  std::shared_ptr<storage::ShardData> data_;
+};
+
+// [log.last-batch]: a crash leaves the data of the flushed mark, no more and no less.
+TEST_F(RecentWritesTest, AreReadAndFlushedLikeAPlainMap) {
+  Open(1 << 20);
+  Random random(1);
+  Map twin;
+  std::vector<storage::Mutation> log;
+  for (int step = 1; step <= 60'000; ++step) {
+    Apply({log.emplace_back(DrawMutation(random))});
+    Change(log.back(), &twin);
+    const std::string key = DrawKey(random);
+    const auto expected = twin.contains(key) ? std::optional(twin[key]) : std::nullopt;
+    ASSERT_EQ(data_->Get(key, Depth::kDisk).value(), expected) << step;
+    const bool crashes = step % 15'000 == 0;
+    if (crashes) {
+      Open(1 << 20);
+      log.resize(data_->applied().index.value());
+      twin.clear();
+      for (const storage::Mutation& flushed : log) Change(flushed, &twin);
+    }
+    if (crashes || random.OneIn(1000)) {
+      ASSERT_EQ(ReadAll(), twin) << step;
+    }
+  }
+  EXPECT_FALSE(log.empty());
+}
+
+TEST_F(RecentWritesTest, AreSeenWholeByOtherThreadsWhileTheyAreDrained) {
+  Open(1 << 20);
+  const std::string a = storage::EncodeDataKey("a", "");
+  const std::string b = storage::EncodeDataKey("b", "");
+  const auto put = [&](int i) {
+    Apply({{Kind::kPut, a, std::to_string(i)}, {Kind::kPut, b, std::to_string(i)}});
+  };
+  put(0);
+  std::atomic<int> applied = 0;
+  const std::jthread reader([&](const std::stop_token& stop) {
+    for (int i = 0; !stop.stop_requested(); ++i) {
+      const int before = applied;
+      ASSERT_GE(std::stoi(data_->Get(a, Depth::kDisk)->value()), before);
+      if (i % 500 != 0) continue;
+      const Map all = ReadAll();
+      ASSERT_EQ(all.at(a), all.at(b));
+      ASSERT_GE(std::stoi(all.at(a)), before);
+    }
+  });
+  for (int i = 1; i < 50'000; applied = i++) put(i);
+}
+
+// One key takes no memory however often it is written; but a start replays every write.
+TEST_F(RecentWritesTest, ThatWereOverwrittenStillLeadToAFlush) {
+  Open(8 << 20);
+  constexpr std::uint32_t kShards = 12;
+  for (std::uint32_t shard = 0; shard < kShards; ++shard) {
+    data_ = OpenShard(shard);
+    for (int i = 0; i < 1000; ++i) Apply({{Kind::kPut, "key", std::string(1000, 'v')}});
+  }
+  ASSERT_TRUE(data_->Flush().ok());  // Behind all that have begun.
+  std::uint64_t flushed = 0;
+  for (std::uint32_t shard = 0; shard + 1 < kShards; ++shard) {
+    flushed += OpenShard(shard)->flushed_applied()->index.value();
+  }
+  EXPECT_GE(flushed, 3000U);
+}
+
+}  // namespace
+}  // namespace ringfort::rocks
