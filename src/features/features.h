@@ -16,7 +16,7 @@
 namespace ringfort::features {
 
 /// The newest level that this program knows; it knows all below.
-inline constexpr FeatureLevel kNewest{4};
+inline constexpr FeatureLevel kNewest{5};
 
 /// What came with a level. Each names the first level that allows it.
 /// The log: segments of format 3, in which member lists may be of format 1.
@@ -48,6 +48,8 @@ inline constexpr FeatureLevel kBoundedReads{3};
 inline constexpr FeatureLevel kOwnedSessions{4};
 /// The cluster map says who may do what (auth/access.h).
 inline constexpr FeatureLevel kAccess{4};
+/// The cluster map says how nodes prove who they are (auth/protection.h).
+inline constexpr FeatureLevel kProtection{5};
 
 /// The first release that knows the level, "0.2.0"; for one above kNewest, a description of it.
 std::string ReleaseOf(FeatureLevel level);

@@ -37,6 +37,7 @@ std::string ClusterValue(const State& state) {
   cluster.set_feature_level(map.feature_level.value());
   cluster.set_feature_release(map.feature_release);
   cluster.set_only_granted(map.access.only_granted);
+  cluster.set_protection(static_cast<std::uint32_t>(map.protection));
   return cluster.SerializeAsString();
 }
 
@@ -125,6 +126,7 @@ Status StateReader::Add(std::string_view sort_key, std::string_view value) {
     state_.map.feature_level = FeatureLevel(cluster.feature_level());
     state_.map.feature_release = cluster.feature_release();
     state_.map.access.only_granted = cluster.only_granted();
+    state_.map.protection = auth::ProtectionOf(cluster.protection());
     shards_ = cluster.shards();
     return Status::Ok();
   }

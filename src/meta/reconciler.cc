@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "features/features.h"
 #include "meta/move_stage.h"
 #include "meta/moved_nodes.h"
 #include "meta/names.h"
@@ -70,6 +71,7 @@ class Round {
   Steps Run() {
     NoteNodes();
     NoteAddresses();
+    NoteProtection();
     NoteEpochs();
     NoteMisplaced();
     TakeMoves();
@@ -90,6 +92,21 @@ class Round {
   }
 
   // Nodes.
+
+  // A node that is not heard counts with what the map says: it must be able to start again.
+  void NoteProtection() {
+    if (before_.map.feature_level < features::kProtection) return;
+    auth::Protection least = auth::Protection::kTls;
+    for (const NodeInfo& node : before_.map.nodes) {
+      if (node.state == NodeState::kRemoved) continue;
+      const LastNodeReport* const news = reports_.Of(node.id);
+      least = std::min(least, news == nullptr ? before_.map.protection : news->protection);
+    }
+    if (least == before_.map.protection) return;
+    Edit().map.protection = least;
+    steps_.events.push_back("from now on nodes have to prove who they are by " +
+                            std::string(auth::ProtectionName(least)));
+  }
 
   void NoteNodes() {
     bool replan = false;

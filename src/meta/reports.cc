@@ -77,6 +77,7 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
       static_cast<std::int64_t>(report.clock_unix_ms()) - static_cast<std::int64_t>(unix_ms);
   // The first release says nothing of it.
   node.release = report.release().empty() ? features::ReleaseOf(FeatureLevel()) : report.release();
+  node.protection = auth::ProtectionOf(report.protection());
   node.knows = FeatureLevel(report.knows_level());
   for (const std::uint32_t shard : report.no_longer_led()) {
     const auto found = shards_.find(ShardId(shard));

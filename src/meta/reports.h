@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "auth/protection.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "env/transport.h"
@@ -52,6 +53,8 @@ struct LastNodeReport {
   /// What it runs, and the newest feature level which that knows.
   std::string release;
   FeatureLevel knows;
+  /// What it asks of its peers.
+  auth::Protection protection = auth::Protection::kNone;
 };
 
 struct FollowerReport {

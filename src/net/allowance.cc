@@ -43,6 +43,11 @@ Duration Allowance::WaitOfNext(MonotonicTime now) const {
   return std::max(WaitFor(requests_until_, now), WaitFor(bytes_until_, now));
 }
 
+bool Allowance::IsWhole(MonotonicTime now) const {
+  const std::lock_guard lock(mutex_);
+  return std::max(requests_until_, bytes_until_) <= now;
+}
+
 bool Allowance::BeginScan() {
   const std::uint32_t before = scans_.fetch_add(1, std::memory_order_relaxed);
   if (limits_.scans == 0 || before < limits_.scans) return true;
@@ -50,13 +55,14 @@ bool Allowance::BeginScan() {
   return false;
 }
 
-std::shared_ptr<Allowance> Allowances::Of(const std::string& client) {
+std::shared_ptr<Allowance> Allowances::Of(const std::string& client, MonotonicTime now) {
   if (!limits_.any()) return nullptr;
   const std::lock_guard lock(mutex_);
-  std::erase_if(by_client_, [](const auto& one) { return one.second.expired(); });
-  std::weak_ptr<Allowance>& known = by_client_[client];
-  std::shared_ptr<Allowance> allowance = known.lock();
-  if (allowance == nullptr) known = allowance = std::make_shared<Allowance>(limits_);
+  std::erase_if(by_client_, [now](const auto& one) {
+    return one.second.use_count() == 1 && one.second->IsWhole(now);
+  });
+  std::shared_ptr<Allowance>& allowance = by_client_[client];
+  if (allowance == nullptr) allowance = std::make_shared<Allowance>(limits_);
   return allowance;
 }
 

@@ -35,6 +35,8 @@ class Allowance {
   Duration Take(std::size_t bytes, MonotonicTime now);
   /// How long the next one would have to wait, whatever its size.
   [[nodiscard]] Duration WaitOfNext(MonotonicTime now) const;
+  /// Whether a new one would allow no more than this one.
+  [[nodiscard]] bool IsWhole(MonotonicTime now) const;
 
   /// False: so many scans as there may be are under way. Else EndScan() ends it.
   bool BeginScan();
@@ -51,18 +53,18 @@ class Allowance {
   MonotonicTime next_turn_ = kNever;
 };
 
-/// Of all clients that are connected. Thread-safe.
+/// Of all clients that are connected, or were of late: to dial anew gains nothing. Thread-safe.
 class Allowances {
  public:
   explicit Allowances(const RateLimits& limits) : limits_(limits) {}
 
   /// Equal names share one. Null: there is no limit.
-  std::shared_ptr<Allowance> Of(const std::string& client);
+  std::shared_ptr<Allowance> Of(const std::string& client, MonotonicTime now);
 
  private:
   const RateLimits limits_;
   std::mutex mutex_;
-  std::map<std::string, std::weak_ptr<Allowance>> by_client_;  // With mutex_.
+  std::map<std::string, std::shared_ptr<Allowance>> by_client_;  // With mutex_.
 };
 
 }  // namespace ringfort::net

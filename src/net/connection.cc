@@ -15,7 +15,7 @@
 #include "net/connection_group.h"
 #include "net/dialer.h"
 #include "net/event_loop.h"
-#include "net/handshake_turns.h"
+#include "net/handshakes.h"
 #include "tls/session.h"
 #include "wire/status_codec.h"
 
@@ -31,8 +31,9 @@ constexpr Duration kLookPause = std::chrono::milliseconds(50);
 
 /// A whole frame may take so many times as long as one of its bytes.
 constexpr int kWholeFrameParts = 3;
-/// Of one system call: a client that takes them slowly is seen to take them.
-constexpr std::size_t kWriteBytesMax = std::size_t{1} << 20;
+/// What is read, encrypted or written at a time. The other connections of the loop wait for it,
+/// once for each step of a request.
+constexpr std::size_t kPieceBytes = std::size_t{64} << 10;
 
 /// With which each TLS connection begins (RFC 8446, section 5.1), and no frame.
 constexpr char kTlsHandshake = 22;
@@ -184,7 +185,7 @@ asio::awaitable<bool> Connection::SpeaksPlainly() {
 
 asio::awaitable<bool> Connection::WaitForTurn() {
   if (options_.handshakes == nullptr) co_return true;
-  const auto wait = options_.handshakes->Take(NetworkNumber(remote_), loop_->Now());
+  const auto wait = options_.handshakes->TakeTurn(NetworkNumber(remote_), loop_->Now());
   if (!wait) {
     CloseNow({CloseReason::Kind::kUntrusted,
               {Code::kOverloaded, "too many TLS handshakes with " + remote_}});
@@ -220,10 +221,20 @@ asio::awaitable<bool> Connection::Secure(bool dialed) {
   using Side = tls::Session::Side;
   io_->tls =
       std::make_unique<tls::Session>(*options_.credentials, dialed ? Side::kDials : Side::kAccepts);
-  ErrorCode error;
+  ErrorCode error = dialed ? ErrorCode() : TakeEncrypted();
   Progress progress = Progress::kNeedsMore;
   while (!error && progress == Progress::kNeedsMore) {
-    progress = io_->tls->Shake();
+    if (options_.handshakes == nullptr) {
+      progress = io_->tls->Shake();
+    } else {
+      Pause();
+      options_.handshakes->Compute(NetworkNumber(remote_), [self = shared_from_this(), &progress] {
+        // Strangers push each other out faster than signatures are made.
+        progress = self->IsShut() ? Progress::kFailed : self->io_->tls->Shake();
+        self->Resume();
+      });
+      co_await WaitUntilResumed();
+    }
     io_->tls->TakeOutgoing(&io_->encrypted);
     const auto [write_error, written] =
         co_await asio::async_write(io_->socket, asio::buffer(io_->encrypted), kAwait);
@@ -263,17 +274,15 @@ asio::awaitable<void> Connection::ReadLoop() {
       continue;
     }
     ErrorCode error;
-    std::size_t bytes = 0;
-    if (io_->tls == nullptr) {
-      std::tie(error, bytes) =
-          co_await io_->socket.async_read_some(asio::buffer(room.data(), room.size()), kAwait);
-    } else {
+    std::size_t bytes = io_->tls == nullptr ? 0 : Decrypt(room, &error);
+    while (bytes == 0 && !error) {
+      const auto buffer = asio::buffer(room.data(), std::min(room.size(), kPieceBytes));
+      std::tie(error, bytes) = co_await io_->socket.async_read_some(buffer, kAwait);
+      if (error || io_->tls == nullptr) break;
+      io_->tls->Receive(room.first(bytes));
+      // The room may be far less than a record. An end is met again by the next read.
+      if (bytes == room.size()) static_cast<void>(TakeEncrypted());
       bytes = Decrypt(room, &error);
-      while (bytes == 0 && !error) {
-        const auto [wait_error] = co_await io_->socket.async_wait(Tcp::socket::wait_read, kAwait);
-        error = wait_error ? wait_error : TakeEncrypted();
-        if (!error) bytes = Decrypt(room, &error);
-      }
     }
     if (error) {
       if (closed()) {
@@ -303,8 +312,7 @@ asio::awaitable<void> Connection::ReadLoop() {
 
 ErrorCode Connection::TakeEncrypted() {
   // One for all connections of the loop: nothing stays in it.
-  constexpr std::size_t kReadBytes = std::size_t{64} << 10;
-  thread_local std::array<char, kReadBytes> bytes;
+  thread_local std::array<char, kPieceBytes> bytes;
   const ssize_t size =
       ::recv(io_->socket.native_handle(), bytes.data(), bytes.size(), MSG_DONTWAIT);
   if (size == 0) return asio::error::eof;
@@ -457,9 +465,7 @@ void Connection::StartWrite() {
   Write();
 }
 
-// Not all at once: other connections of the loop wait for it.
 bool Connection::EncryptNext() {
-  constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
   std::size_t left = kPieceBytes;
   while (left > 0 && io_->next_chunk < chunks_.size()) {
     const std::string_view piece = chunks_[io_->next_chunk].view().substr(io_->next_byte, left);
@@ -490,7 +496,7 @@ void Connection::Write() {
         if (error) return 0;
         // Called once more before the first byte: that is no progress.
         if (n != std::exchange(written, n)) written_at_ = loop_->Now();
-        return kWriteBytesMax;
+        return 2 * kPieceBytes;  // An encrypted piece is a little longer.
       },
       [self = shared_from_this()](ErrorCode error, std::size_t n) { self->OnWritten(error, n); });
 }
@@ -521,7 +527,8 @@ void Connection::OnWritten(ErrorCode error, std::size_t bytes) {
 void Connection::WatchProgress() {
   if (!options_.watch_progress || io_->watching) return;
   io_->watching = true;
-  io_->next_look.expires_after(kLookPause);
+  const MonotonicTime now = loop_->Now();
+  io_->next_look.expires_after(NextMultiple(now, kLookPause) - now);
   io_->next_look.async_wait([self = shared_from_this()](ErrorCode cancelled) {
     if (!cancelled) self->LookAtProgress();
   });
@@ -564,6 +571,11 @@ void Connection::LookAtStuck() {
     return CloseNow(ByOwner({Code::kOverloaded, "the client does not read its answers"}));
   }
   if (writing_ || HasBegunFrame()) WatchStuck();
+}
+
+bool Connection::IsShut() const {
+  const std::lock_guard lock(mutex_);
+  return outbox_shut_;
 }
 
 std::uint64_t Connection::appended_bytes() const {

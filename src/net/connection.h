@@ -29,7 +29,7 @@ namespace ringfort::net {
 
 class ConnectionGroup;
 class EventLoop;
-class HandshakeTurns;
+class Handshakes;
 
 /// Bytes that connections moved; shared by as many as like.
 struct Traffic {
@@ -105,9 +105,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
     /// For TLS; null: plain bytes. Who dials this side may speak plainly all the same, to hear in
     /// words why that is not taken: encrypted() tells.
     std::shared_ptr<const tls::Credentials> credentials = nullptr;
-    /// Of what is accepted with TLS; null: handshakes begin at once. Outlives the connection's
-    /// life.
-    HandshakeTurns* handshakes = nullptr;
+    /// Of what is accepted with TLS; null: handshakes begin at once, on the loop. Outlives the
+    /// connection's life.
+    Handshakes* handshakes = nullptr;
   };
 
   /// `loop` and `group` outlive the connection's life, which ends before group->Shutdown() returns;
@@ -224,6 +224,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     return frames_.passes_over() || (frames_.has_begun() && !paused_);
   }
 
+  /// As closed(), for other threads.
+  [[nodiscard]] bool IsShut() const;
   void CloseNow(CloseReason reason);
   void CloseGently(CloseReason reason);
   /// Calls OnClosed, once, and shuts the outbox.

@@ -25,6 +25,8 @@ using TlsStream = asio::ssl::stream<beast::tcp_stream>;
 constexpr std::uint32_t kHeaderBytesMax = 8 << 10;
 /// When the machine has no descriptor left, or when there are too many connections.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(20);
+/// Between two connections with TLS: their signatures take an eighth of a processor at most.
+constexpr Duration kHandshakePause = std::chrono::milliseconds(5);
 
 std::string_view View(beast::string_view text) {
   return {text.data(), text.size()};
@@ -247,6 +249,8 @@ asio::awaitable<void> HttpServer::AcceptAll(Tcp::acceptor* acceptor) {
     sessions_.fetch_add(1, std::memory_order_relaxed);
     if (keyring_ != nullptr) {
       std::make_shared<Greeting>(this, std::move(socket))->Begin();
+      pause.expires_after(kHandshakePause);
+      co_await pause.async_wait(kAwait);
     } else {
       std::make_shared<Session<beast::tcp_stream>>(
           this, beast::tcp_stream(std::move(socket)),

@@ -20,7 +20,7 @@
 #include "net/connection_group.h"
 #include "net/dial_ledger.h"
 #include "net/handshake.h"
-#include "net/handshake_turns.h"
+#include "net/handshakes.h"
 #include "net/places.h"
 #include "net/trust.h"
 #include "ringfort/client.pb.h"
@@ -152,7 +152,7 @@ struct ListenerShared {
   ByteBudget client_memory;
   Places places;
   Allowances allowances;
-  HandshakeTurns handshakes;
+  Handshakes handshakes;
   ListenerCounters counters;
   ConnectionGroup group;
 };

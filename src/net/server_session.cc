@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/pace.h"
 #include "net/address.h"
 #include "net/asio.h"
 #include "net/connection.h"
@@ -96,8 +97,9 @@ class ClientSession final : public Connection::Handler,
         in_flight_memory_(&shared->client_memory) {
     const bool is_limited = who_ == nullptr || who_->role < auth::Role::kOperator;
     if (is_limited) {
-      allowance_ = shared->allowances.Of(who_ == nullptr ? "at " + std::to_string(address_)
-                                                         : auth::UriOf(*who_));
+      allowance_ = shared->allowances.Of(
+          who_ == nullptr ? "at " + std::to_string(address_) : auth::UriOf(*who_),
+          connection_->loop()->Now());
     }
   }
 
@@ -119,8 +121,8 @@ class ClientSession final : public Connection::Handler,
   /// Reads on when the client may ask again.
   void RestWhileOverLimit();
   /// Another token. One that is not taken changes nothing: the client hears it by the next request
-  /// for which the old one is no good any more.
-  void TakeHello(const wire::Frame& frame);
+  /// for which the old one is no good any more. Says why the connection ends, if it does.
+  std::optional<CloseReason> TakeHello(const wire::Frame& frame);
   /// None when the client has as much in flight as it may.
   std::optional<std::uint64_t> Enter(const wire::Frame& frame, bool is_scan);
   void Refuse(std::uint64_t client_request_id, const Status& why);
@@ -137,6 +139,8 @@ class ClientSession final : public Connection::Handler,
   const std::size_t in_flight_bytes_max_;
   const std::shared_ptr<Connection> connection_;
   const std::uint64_t address_;
+  /// Each costs the loop a signature.
+  Pace renewals_{4, std::chrono::seconds(1)};
   /// Null: there is no limit.
   std::shared_ptr<Allowance> allowance_;
   const std::shared_ptr<std::atomic<bool>> caller_left_ =
@@ -157,7 +161,7 @@ void ClientSession::OnFrames(std::span<const wire::Frame> frames) {
     if (frame.type == wire::FrameType::kGoodbye) {
       end = CloseReason{Kind::kOwner, {Code::kCancelled, "the client said goodbye"}};
     } else if (frame.type == wire::FrameType::kHello && who_ != nullptr) {
-      TakeHello(frame);
+      end = TakeHello(frame);
     } else if (frame.type != wire::FrameType::kRequest) {
       end = UnexpectedFrame(frame.type, "a client");
     } else {
@@ -183,12 +187,22 @@ void ClientSession::RestWhileOverLimit() {
               [connection = connection_] { connection->Resume(); });
 }
 
-void ClientSession::TakeHello(const wire::Frame& frame) {
+std::optional<CloseReason> ClientSession::TakeHello(const wire::Frame& frame) {
+  const MonotonicTime now = connection_->loop()->Now();
+  if (renewals_.WaitOf(address_, now) > Duration(0)) {
+    return CloseReason{
+        Kind::kUntrusted,
+        {Code::kOverloaded, "the client shows token after token (renew it at most once a second)"}};
+  }
+  renewals_.Count(address_, now);
   proto::Hello hello;
-  if (!hello.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) return;
+  if (!hello.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
+    return std::nullopt;
+  }
   auto who = JudgeClient(shared_->hooks.trust, *connection_, hello,
                          shared_->hooks.identity().cluster_name);
   if (who.ok() && *who != nullptr) who_ = *std::move(who);
+  return std::nullopt;
 }
 
 void ClientSession::TakeRequest(const wire::Frame& frame) {

@@ -63,8 +63,7 @@ Status JudgePeer(const Trust& trust, const Connection& connection, const proto::
     *challenge = true;
     return Status::Ok();
   }
-  const bool proves = trust.keyring != nullptr || trust.secret != nullptr;
-  if (!proves || trust.unproved_peers) return Status::Ok();
+  if (trust.protection() == auth::Protection::kNone) return Status::Ok();
   return Unproved(trust.keyring != nullptr
                       ? "this node's peers come with TLS (start all nodes with --tls=DIR)"
                       : "this node's peers have a secret (start all nodes with the same "

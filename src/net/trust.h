@@ -6,6 +6,7 @@
 #include <string>
 
 #include "auth/identity.h"
+#include "auth/protection.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
 #include "tls/credentials.h"
@@ -32,6 +33,12 @@ struct Trust {
   bool unproved_peers = false;
 
   [[nodiscard]] bool also_plain() const { return plain_clients || unproved_peers; }
+  /// The least with which a peer is let in.
+  [[nodiscard]] auth::Protection protection() const {
+    if (unproved_peers) return auth::Protection::kNone;
+    if (secret != nullptr) return auth::Protection::kSecret;
+    return keyring != nullptr ? auth::Protection::kTls : auth::Protection::kNone;
+  }
 };
 
 /// Null where nothing is asked of this client; else who it is. kUnauthenticated: it does not prove

@@ -125,6 +125,8 @@ void MetaContact::OnHeartbeat(const env::PeerIdentity& from,
   node_.map->TellPlaceIfMoved(from.node);
   if (MapVersion(heartbeat.map_version()) > node_.map->Get()->version) {
     node_.map->AskFor(from.node);
+  } else {
+    map_confirmed_at_ = control()->Now();
   }
   reporter_.Answer(from.node, heartbeat, [this, to = from.node](proto::NodeReport report) {
     Complete(&report);
@@ -151,6 +153,7 @@ void MetaContact::Complete(proto::NodeReport* report) const {
     report->add_void_shards(shard.value());
   }
   report->set_clock_unix_ms(meta::UnixMilliseconds(*node_.services->wall));
+  report->set_protection(static_cast<std::uint32_t>(node_.options->protection));
   report->set_release(kVersion);
   report->set_knows_level(node_.options->knows.value());
 }

@@ -61,6 +61,8 @@ class MetaContact {
   }
   void OnReport(const env::PeerIdentity& from, const proto::NodeReport& report);
   void OnOrder(NodeId from, const proto::ShardOrder& order);
+  /// When the meta group last said that it has no newer map than this node.
+  [[nodiscard]] MonotonicTime map_confirmed_at() const { return map_confirmed_at_; }
   /// What an operator asks.
   void Handle(proto::MetaRequest request, const replica::Reply& reply);
 
@@ -80,6 +82,7 @@ class MetaContact {
   /// Who leads, by the newest heartbeat.
   Term term_;
   NodeId leader_;
+  MonotonicTime map_confirmed_at_ = kNever;
   bool shutting_down_ = false;
   bool stopped_ = false;
 };

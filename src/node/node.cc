@@ -221,7 +221,10 @@ void Node::Handle(std::vector<Incoming> batch) {
       continue;
     }
     std::shared_ptr<ForShards>& requests = by_loop[loops.IndexOf(ShardId(request.shard()))];
-    if (requests == nullptr) requests = std::make_shared<ForShards>();
+    if (requests == nullptr) {
+      requests = std::make_shared<ForShards>();
+      requests->reserve(batch.size() / loops.size());
+    }
     const auto left = std::chrono::milliseconds(std::max(1U, request.timeout_ms()));
     const std::uint64_t owner = request.has_open_session() ? OwnerOf(incoming) : 0;
     requests->push_back({.body = std::move(incoming.request),
@@ -261,6 +264,9 @@ void Node::HandleOperator(Incoming* asked) {
       meta->set_who(who->name);
     }
     meta_->Handle(std::move(*asked->request.mutable_meta()), asked->reply);
+  } else if (Status fresh = CheckGrantsAreFresh(asked->who.get(), meta_->map_confirmed_at(), Now());
+             !fresh.ok()) {
+    asked->reply(wire::ErrorResponse(fresh));
   } else if (asked->request.has_recover_shard()) {
     recovery_->Recover(shard, asked->request.recover_shard(), std::move(asked->reply));
   } else {

@@ -60,4 +60,16 @@ Status CheckRights(const auth::Access& access, const auth::Identity& who,
   }
 }
 
+Status CheckGrantsAreFresh(const auth::Identity* who, MonotonicTime meta_heard_at,
+                           MonotonicTime now) {
+  constexpr Duration kUnheardMax = std::chrono::seconds(10);
+  if (who == nullptr || who->role == auth::Role::kNode || meta_heard_at >= now - kUnheardMax) {
+    return Status::Ok();
+  }
+  return {
+      Code::kUnavailable,
+      "this node has not heard the meta group in the last 10 s, so it does not know who may change "
+      "the cluster (bring the meta group back first, or ask with a node's own certificate)"};
+}
+
 }  // namespace ringfort::node

@@ -5,6 +5,7 @@
 
 #include "auth/access.h"
 #include "auth/identity.h"
+#include "base/time.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
 
@@ -14,5 +15,10 @@ namespace ringfort::node {
 /// is over; kPermissionDenied. What may not be known is not said.
 Status CheckRights(const auth::Access& access, const auth::Identity& who,
                    const proto::Request& request, std::chrono::system_clock::time_point now);
+
+/// For what changes the cluster without the meta group. kUnavailable where that was last heard more
+/// than 10 s ago: `who` may have lost his right since. `who` is null where nobody is asked.
+Status CheckGrantsAreFresh(const auth::Identity* who, MonotonicTime meta_heard_at,
+                           MonotonicTime now);
 
 }  // namespace ringfort::node

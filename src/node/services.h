@@ -37,6 +37,8 @@ struct NodeOptions {
   std::string address;
   /// The newest feature level that this node takes part in: what its program knows, but in tests.
   FeatureLevel knows = features::kNewest;
+  /// What its transport asks of peers.
+  auth::Protection protection = auth::Protection::kNone;
 };
 
 struct NodeServices {

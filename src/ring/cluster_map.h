@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "auth/access.h"
+#include "auth/protection.h"
 #include "base/ids.h"
 #include "ring/cluster_config.h"
 #include "ringfort/status.h"
@@ -58,6 +59,8 @@ struct ClusterMap {
   std::map<ShardId, std::uint64_t> epochs = {};
   /// Who may do what. Clients get the map without it.
   auth::Access access = {};
+  /// The least that any node asks of its peers. No node starts with less unless it is told to.
+  auth::Protection protection = auth::Protection::kNone;
 
   [[nodiscard]] std::uint32_t shards() const {
     return static_cast<std::uint32_t>(placement.size());

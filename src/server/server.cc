@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ctime>
 #include <filesystem>
 #include <future>
 #include <optional>
@@ -180,6 +181,10 @@ Status Server::OpenDir(const std::string& cluster_name) {
   auto dir = DataDir::Open(flags_.data_dir, flags_.node, cluster_name);
   if (!dir.ok()) return dir.status();
   dir_ = *std::move(dir);
+  if (dir_->identity().has_map()) {
+    const Status kept = CheckNoDowngrade(auth::ProtectionOf(dir_->identity().map().protection()));
+    if (!kept.ok()) return kept;
+  }
   return CheckProtection();
 }
 
@@ -231,6 +236,8 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   raft.lease_reads = flags_.lease_reads;
   options.liveness.lease = flags_.lease;
   options.liveness.interval = flags_.heartbeat_interval;
+  options.shard_loop.idle_tick =
+      std::min<Duration>(flags_.heartbeat_interval, flags_.election_timeout / 8);
   options.shard_loop.stall_max = flags_.election_timeout;
   // Two heartbeats before the timers of those who hear of nothing else run out.
   options.shard_loop.peer_unheard_max = flags_.election_timeout - 2 * flags_.heartbeat_interval;
@@ -238,6 +245,7 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   options.snapshot_bytes_per_second = flags_.snapshot_bytes_per_second;
   options.meta.reconciler.repair_after = flags_.repair_after;
   options.address = address_;
+  options.protection = trust_.protection();
   return options;
 }
 
@@ -503,6 +511,10 @@ std::vector<std::pair<std::string, std::uint64_t>> Server::Counters() const {
   counters.emplace_back("slow_requests", steps_.slow_requests());
   counters.emplace_back("trace_spans_sent", exporter_ == nullptr ? 0 : exporter_->sent());
   counters.emplace_back("trace_spans_dropped", exporter_ == nullptr ? 0 : exporter_->dropped());
+  const wal::Wal::Written written = log_->written();
+  counters.emplace_back("log_entries", written.entries);
+  counters.emplace_back("log_syncs", written.syncs.count());
+  counters.emplace_back("cpu_us", std::clock());  // POSIX has it in microseconds.
   AddTrustCounters(&counters);
   counters.emplace_back("log_lines_dropped", services_.dropped_log_lines());
   return counters;

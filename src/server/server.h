@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,6 +57,9 @@ class Server final : private net::RequestHandler {
   /// Stops politely: takes nothing new, answers what waits, closes the disk.
   ~Server() override;
 
+  /// Of a node with TLS: takes over the files that have changed. Reads the disk. Thread-safe.
+  void ReloadCredentials();
+
  private:
   Server(const ServerFlags& flags, Services services)
       : flags_(flags),
@@ -84,6 +88,8 @@ class Server final : private net::RequestHandler {
   Status OpenTrust();
   /// A new cluster is not open to whoever reaches it, unless that is wanted.
   Status CheckProtection();
+  /// A forgotten flag does not open a node of a protected cluster.
+  [[nodiscard]] Status CheckNoDowngrade(auth::Protection of_cluster) const;
   void WatchCredentials();
   void AddTrustCounters(std::vector<std::pair<std::string, std::uint64_t>>* counters) const;
   /// What was asked since the last time; and how the store does.
@@ -105,6 +111,10 @@ class Server final : private net::RequestHandler {
   PeerFinder::Places places_;
   net::SystemWallClock wall_;
   net::Trust trust_;
+  /// Older files must not be taken over after newer ones.
+  std::mutex reloading_;
+  /// By which open connections were judged last. With reloading_.
+  std::shared_ptr<const tls::Credentials> rechecked_;
   /// Nobody proves anything, and others than this machine reach it.
   bool is_open_ = false;
   DescriptorBudget descriptors_;

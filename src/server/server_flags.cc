@@ -48,7 +48,8 @@ DEFINE_bool(unproved_peers, false,
             "that runs is switched over");
 DEFINE_bool(insecure, false,
             "without --tls and --cluster_secret: a new cluster serves also others than this "
-            "machine. Whoever reaches it can read and change everything");
+            "machine. Whoever reaches it can read and change everything. Also lets a node ask less "
+            "of its peers than the cluster has so far");
 DEFINE_string(log_format, "text",
               "of the lines on standard error: text, or json, an object a line");
 DEFINE_string(log_file, "",

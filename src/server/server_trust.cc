@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <fstream>
+#include <utility>
 
 #include "net/listen.h"
 #include "server/server.h"
@@ -12,9 +14,18 @@ namespace {
 
 constexpr Duration kFilesPause = std::chrono::seconds(5);
 
+// Keys, the keys of sessions and clients' tokens lie anywhere in the heap, so all memory is left
+// out (core(5)). A limit on the size would not hold where dumps go to a program.
+void KeepMemoryOutOfCoreDumps() {
+  if (std::ofstream("/proc/self/coredump_filter") << "0" << std::flush) return;
+  LOG(WARNING) << "a core dump of this node would hold its keys: /proc/self/coredump_filter cannot "
+                  "be written (switch core dumps off)";
+}
+
 }  // namespace
 
 Status Server::OpenTrust() {
+  if (!flags_.tls.empty() || !flags_.cluster_secret.empty()) KeepMemoryOutOfCoreDumps();
   trust_.plain_clients = flags_.plain_clients;
   trust_.unproved_peers = flags_.unproved_peers;
   if (!flags_.cluster_secret.empty()) {
@@ -34,7 +45,20 @@ Status Server::OpenTrust() {
                 " (make this node's with ringfortctl certs node)"};
   }
   trust_.keyring = *std::move(keyring);
+  rechecked_ = trust_.keyring->current();
   return Status::Ok();
+}
+
+Status Server::CheckNoDowngrade(auth::Protection of_cluster) const {
+  if (trust_.protection() >= of_cluster || flags_.unproved_peers || flags_.insecure) {
+    return Status::Ok();
+  }
+  const std::string flag =
+      of_cluster == auth::Protection::kTls ? "--tls=DIR and no secret" : "--cluster_secret=FILE";
+  return {Code::kInvalidArgument, "the nodes of this cluster prove who they are by " +
+                                      std::string(auth::ProtectionName(of_cluster)) +
+                                      ", and this one would ask for less (start it with " + flag +
+                                      "; or with --insecure, if less is meant)"};
 }
 
 Status Server::CheckProtection() {
@@ -56,14 +80,20 @@ Status Server::CheckProtection() {
 
 void Server::WatchCredentials() {
   if (trust_.keyring == nullptr) return;
-  credentials_ = std::make_unique<Chore>(kFilesPause, loops_.front().get(), pool_.get(), [this] {
-    const std::string news = trust_.keyring->Refresh();
-    if (news.empty()) return;
-    LOG(INFO) << news;
-    listener_->Recheck(trust_.keyring->current());
-    links_->Recheck(trust_.keyring->current());
-  });
+  credentials_ = std::make_unique<Chore>(kFilesPause, loops_.front().get(), pool_.get(),
+                                         [this] { ReloadCredentials(); });
   credentials_->Start();
+}
+
+void Server::ReloadCredentials() {
+  const std::lock_guard lock(reloading_);
+  const std::string news = trust_.keyring->Refresh();
+  if (!news.empty()) LOG(INFO) << news;
+  // A dial may have come upon the new files first.
+  const std::shared_ptr<const tls::Credentials> current = trust_.keyring->current();
+  if (std::exchange(rechecked_, current) == current) return;
+  listener_->Recheck(current);
+  links_->Recheck(current);
 }
 
 void Server::AddTrustCounters(std::vector<std::pair<std::string, std::uint64_t>>* counters) const {

@@ -39,11 +39,21 @@ struct Signals::State {
     }
   }
 
+  /// False: the node has nothing to read again.
+  bool AskToReload() {
+    const std::lock_guard lock(mutex);
+    reload_asked = can_reload;
+    changed.notify_all();
+    return can_reload;
+  }
+
   void On(int signal) {
     const std::string name = NameOf(signal);
+    const bool reloads = signal == SIGHUP && AskToReload();
     if (signal == SIGHUP && services.reopen_log()) {
       return services.say("SIGHUP: the log goes on here");
     }
+    if (reloads) return services.say("SIGHUP: the files of --tls are read again");
     if (signal == SIGHUP || signal == SIGUSR1) {
       return services.say(name + " is passed over: it means nothing to this node");
     }
@@ -67,6 +77,8 @@ struct Signals::State {
   std::mutex mutex;
   std::condition_variable changed;
   bool running = false;
+  bool can_reload = false;
+  bool reload_asked = false;
   int exit_code_before_running = 0;
   /// By a signal, whatever asked it before.
   bool signalled = false;
@@ -89,11 +101,18 @@ void Signals::SetExitCodeBeforeRunning(int exit_code) {
   state_->exit_code_before_running = exit_code;
 }
 
-std::string Signals::WaitUntilAsked() {
+std::string Signals::WaitUntilAsked(const std::function<void()>& reload) {
   std::unique_lock lock(state_->mutex);
   state_->running = true;
-  state_->changed.wait(lock, [this] { return !state_->asked.empty(); });
-  return state_->asked;
+  state_->can_reload = reload != nullptr;
+  while (true) {
+    state_->changed.wait(lock, [this] { return !state_->asked.empty() || state_->reload_asked; });
+    if (!state_->asked.empty()) return state_->asked;
+    state_->reload_asked = false;
+    lock.unlock();
+    reload();
+    lock.lock();
+  }
 }
 
 void Signals::AskToStop(const std::string& why) {

@@ -11,8 +11,8 @@ namespace ringfort::server {
 
 /// Takes SIGTERM, SIGINT, SIGHUP and SIGUSR1 of the process on a thread of its own. Before the node
 /// runs, SIGTERM and SIGINT end the process; while it runs, they ask it to stop; while it stops, a
-/// second one ends it at once. SIGHUP has the log opened anew. SIGUSR1 leaves one line. One in a
-/// process; Block comes before any thread is made.
+/// second one ends it at once. SIGHUP has the log opened anew, and calls `reload`. SIGUSR1 leaves
+/// one line. One in a process; Block comes before any thread is made.
 class Signals {
  public:
   /// Both are called on that thread.
@@ -34,7 +34,8 @@ class Signals {
   void SetExitCodeBeforeRunning(int exit_code);
   /// The node runs: from now on it is asked to stop. Returns what asked it, "SIGTERM", or what
   /// AskToStop was told.
-  std::string WaitUntilAsked();
+  /// Meanwhile each SIGHUP calls `reload` on this thread, unless that is null.
+  std::string WaitUntilAsked(const std::function<void()>& reload = nullptr);
   /// The node itself has a reason. Again: nothing. Thread-safe.
   void AskToStop(const std::string& why);
 

@@ -99,6 +99,7 @@ void EncodeMap(const ring::ClusterMap& map, proto::ClusterMap* out) {
   EncodePlace(map, map.meta_shard(), out->mutable_meta());
   out->set_feature_level(map.feature_level.value());
   out->set_feature_release(map.feature_release);
+  out->set_protection(static_cast<std::uint32_t>(map.protection));
 }
 
 void EncodeWholeMap(const ring::ClusterMap& map, proto::ClusterMap* out) {
@@ -116,6 +117,7 @@ Result<ring::ClusterMap> DecodeMap(const proto::ClusterMap& in) {
   map.replicas = in.replicas();
   map.feature_level = FeatureLevel(in.feature_level());
   map.feature_release = in.feature_release();
+  map.protection = auth::ProtectionOf(in.protection());
   map.nodes.reserve(static_cast<std::size_t>(in.nodes_size()));
   for (const proto::MapNode& from : in.nodes()) {
     Result<ring::NodeInfo> node = DecodeNode(from);

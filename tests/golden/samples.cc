@@ -927,6 +927,20 @@ std::vector<Sample> LevelFour() {
   return samples;
 }
 
+std::vector<Sample> LevelFive() {
+  std::vector<Sample> samples;
+  proto::MetaCluster cluster;
+  cluster.set_protection(2);
+  Add(&samples, "meta/cluster/5", cluster);
+  proto::ClusterMap map;
+  map.set_protection(2);
+  Add(&samples, "map/protection/5", map);
+  proto::PeerMessage peer;
+  peer.mutable_node_report()->set_protection(1);
+  Add(&samples, "peer/node_report/5", peer);
+  return samples;
+}
+
 std::vector<Sample> LevelOne() {
   std::vector<Sample> samples;
   raft::Members members = RawMembers();

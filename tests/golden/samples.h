@@ -29,5 +29,7 @@ std::vector<Sample> LevelTwo();
 std::vector<Sample> LevelThree();
 /// What level 4 adds.
 std::vector<Sample> LevelFour();
+/// What level 5 adds.
+std::vector<Sample> LevelFive();
 
 }  // namespace ringfort::golden

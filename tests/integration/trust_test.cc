@@ -4,15 +4,18 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <string>
 #include <thread>
 
 #include "ringfort/admin.h"
+#include "ringfort/disk.pb.h"
 #include "tests/integration/local_cluster.h"
 #include "tls/authority.h"
 #include "tls/files.h"
+#include "wal/identity_file.h"
 
 namespace ringfort::integration {
 namespace {
@@ -179,8 +182,16 @@ TEST_F(TrustTest, ARevokedCertificateIsShutOut) {
   }
   EXPECT_TRUE(
       Eventually(seconds(20), [&] { return !bob.Get("key", {.timeout = seconds(1)}).ok(); }));
-  EXPECT_THAT(cluster_.Output(1) + cluster_.Output(2) + cluster_.Output(3),
-              HasSubstr("is not taken any more"));
+  // Each node looks at its files in its own time.
+  EXPECT_TRUE(Eventually(seconds(20), [&] {
+    std::string said;
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      const std::string own = cluster_.Output(node);
+      if (own.find("count from now on") == std::string::npos) return false;
+      said += own;
+    }
+    return said.find("is not taken any more") != std::string::npos;
+  }));
   EXPECT_EQ(ada.Get("key")->value, "value");
   EXPECT_FALSE(Client::Connect(OptionsOf(bobs)).ok());
 }
@@ -301,6 +312,68 @@ TEST_F(TrustTest, NewCertificatesCountWithoutARestart) {
   Client other = Connect(bob);
   EXPECT_EQ(other.Get("key")->value, "value");
   EXPECT_TRUE(client.Put("key", "value").ok()) << "who is there stays";
+}
+
+TEST_F(TrustTest, AForgottenFlagDoesNotOpenANode) {
+  StartWithTls();
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  const auto is_noted = [&carol](const std::string& proof) {
+    return Eventually(seconds(30), [&] {
+      const auto events = carol.Events({.list = EventList::kCluster});
+      return events.ok() && std::ranges::any_of(*events, [&](const EventView& event) {
+               return event.what.ends_with("prove who they are by " + proof);
+             });
+    });
+  };
+  ASSERT_TRUE(is_noted("TLS"));
+  ASSERT_TRUE(Eventually(seconds(30), [&] {
+    const auto stored = wal::LoadBlob(cluster_.data_dir(3) / "identity");
+    proto::Identity identity;
+    return stored.ok() && identity.ParseFromString(stored->value()) &&
+           identity.map().protection() != 0;
+  }));
+  cluster_.Kill(3);
+  cluster_.Start(3);
+  EXPECT_EQ(cluster_.AwaitEnd(3, seconds(20)), 1);
+  EXPECT_THAT(cluster_.Output(3), HasSubstr("would ask for less (start it with --tls=DIR"));
+  cluster_.Start(3, {TlsOf(3).front(), "--unproved_peers"});
+  EXPECT_TRUE(is_noted("nothing")) << "where it is meant, it is done and told";
+}
+
+// She may have lost her right while the node was down.
+TEST_F(TrustTest, ANodeThatStartsAloneTakesNoOrderByOldGrants) {
+  StartWithTls();
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  const auto is_refused = [](Client& who) {
+    return who.DiscardVoid(0, 1, {.timeout = seconds(1)})
+               .status()
+               .message()
+               .find("has not heard the meta group") != std::string::npos;
+  };
+  ASSERT_TRUE(
+      Eventually(seconds(30), [&] { return cluster_.CaughtUp(carol) && !is_refused(carol); }));
+  for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Kill(node);
+  cluster_.Start(1, TlsOf(1));
+  Client node = Connect(certs_ + "/1");
+  EXPECT_TRUE(Eventually(seconds(5), [&] { return is_refused(carol); }));
+  EXPECT_FALSE(is_refused(node));
+}
+
+TEST_F(TrustTest, SighupHasTheFilesReadAtOnceAndNoDumpHoldsThem) {
+  StartWithTls();
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(carol); }));
+  const auto told = [this] { return cluster_.Output(1).rfind("count from now on"); };
+  // By itself it looks every 5 s: that may explain one of them.
+  for (const char* key : {"second", "third", "fourth"}) {
+    const std::size_t before = told();
+    ASSERT_TRUE(tls::MakeTokenKey(certs_ + "/1", key).ok());
+    ::kill(cluster_.pid(1), SIGHUP);
+    EXPECT_TRUE(Eventually(seconds(3), [&] { return told() != before; })) << cluster_.Output(1);
+  }
+  std::string dumped;
+  std::ifstream("/proc/" + std::to_string(cluster_.pid(1)) + "/coredump_filter") >> dumped;
+  EXPECT_EQ(dumped, "00000000");
 }
 
 TEST_F(TrustTest, ANewNodeIsNotOpenToTheWorldByChance) {

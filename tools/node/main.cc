@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -80,7 +81,9 @@ int Main(int argc, char** argv) {
     LogLines::Flush();
     return Fail(server.status(), 1);
   }
-  const std::string asked_by = signals.WaitUntilAsked();  // Before the line gets its time.
+  std::function<void()> reload;
+  if (!flags->tls.empty()) reload = [&server] { (*server)->ReloadCredentials(); };
+  const std::string asked_by = signals.WaitUntilAsked(reload);  // Before the line gets its time.
   LOG(INFO) << "stopping on " << asked_by;
   std::thread([limit = flags->stop_timeout + kEndMax] {
     std::this_thread::sleep_for(limit);

@@ -45,13 +45,22 @@ TEST(Allowance, OfScans) {
   EXPECT_EQ(allowance.Take(1, At(0)), Duration(0));
 }
 
+TEST(Allowances, AreNotFilledByDialingAnew) {
+  Allowances allowances({.bytes_per_second = 1000});
+  EXPECT_EQ(allowances.Of("a", At(0))->Take(5000, At(0)), Duration(0));
+  EXPECT_EQ(allowances.Of("a", At(0))->Take(1, At(0)), milliseconds(4000));
+  const std::weak_ptr<Allowance> left = allowances.Of("a", At(0));
+  allowances.Of("b", At(5000));
+  EXPECT_TRUE(left.expired()) << "what is paid for is forgotten";
+}
+
 TEST(Allowances, AreSharedByTheConnectionsOfOneClient) {
   Allowances none({});
-  EXPECT_EQ(none.Of("a"), nullptr);
+  EXPECT_EQ(none.Of("a", At(0)), nullptr);
   Allowances allowances({.requests_per_second = 1});
-  const auto first = allowances.Of("a");
-  EXPECT_EQ(allowances.Of("a"), first);
-  EXPECT_NE(allowances.Of("b"), first);
+  const auto first = allowances.Of("a", At(0));
+  EXPECT_EQ(allowances.Of("a", At(0)), first);
+  EXPECT_NE(allowances.Of("b", At(0)), first);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include <deque>
 #include <memory>
 
 #include "net/connection_group.h"
@@ -10,6 +11,7 @@
 #include "tests/unit/net/loopback.h"
 #include "tests/unit/tls/scratch.h"
 #include "tls/files.h"
+#include "tls/session.h"
 #include "wire/status_codec.h"
 
 namespace ringfort::net {
@@ -104,7 +106,7 @@ class TrustTest : public tls::WithAuthority {
   /// What the listener says to a hello over TLS with the credentials in that directory; without:
   /// plainly.
   Status Ask(const proto::Hello& hello, const std::string& dir = "",
-             std::shared_ptr<const tls::Secret> secret = nullptr) {
+             std::shared_ptr<const tls::Secret> secret = nullptr, int more_hellos = 0) {
     Connection::Options options;
     if (!dir.empty()) options.credentials = *tls::Credentials::Load(dir);
     const auto stranger = std::make_shared<Stranger>(hello, std::move(secret));
@@ -113,7 +115,11 @@ class TrustTest : public tls::WithAuthority {
       connection->Dial({"127.0.0.1", listener_->port()}, std::chrono::seconds(5),
                        std::chrono::seconds(5));
     });
-    const std::optional<Status> answer = stranger->answer.Next();
+    std::optional<Status> answer = stranger->answer.Next();
+    for (int i = 0; i < more_hellos; ++i) {
+      static_cast<void>(connection->Send(FrameType::kHello, 0, hello));
+    }
+    if (more_hellos > 0) answer = stranger->answer.Next();
     connection->Close({Code::kCancelled, "heard"});
     return answer.value_or(Status(Code::kInternal, "no answer"));
   }
@@ -163,6 +169,29 @@ TEST_F(TrustTest, ANodeIsWhoseCertificateItHas) {
   }
   EXPECT_EQ(Ask(HelloOfNode(2)).code(), Code::kUnauthenticated) << "without TLS";
   EXPECT_EQ(listener_->counters().closed_untrusted, 4U);
+}
+
+TEST_F(TrustTest, WhoShowsTokenAfterTokenIsSentAway) {
+  OpenWithTls();
+  const Status status = Ask(HelloOfClient(), Make(auth::Role::kGuest, "ada"), nullptr, 100);
+  EXPECT_THAT(status.message(), HasSubstr("token after token"));
+}
+
+// The listener ends while steps of them wait for the thread that signs.
+TEST_F(TrustTest, HandshakesThatNeverEndKeepNobodyOut) {
+  OpenWithTls();
+  const std::string node = Make(auth::Role::kNode, "2");
+  tls::Session session(**tls::Credentials::Load(node), tls::Session::Side::kDials);
+  session.Shake();
+  std::string client_hello;
+  session.TakeOutgoing(&client_hello);
+  std::deque<RawSocket> strangers;
+  for (std::size_t i = 0; i < 150; ++i) {
+    const std::size_t bytes = i % 2 == 0 ? client_hello.size() : i;
+    strangers.emplace_back(listener_->port(), "127.0.0.2").Write(client_hello.substr(0, bytes));
+  }
+  EXPECT_TRUE(Ask(HelloOfNode(2), node).ok());
+  listener_.reset();
 }
 
 TEST_F(TrustTest, AnotherAuthorityCountsForNothing) {

@@ -1,4 +1,4 @@
-#include "net/handshake_turns.h"
+#include "net/handshakes.h"
 
 #include <gtest/gtest.h>
 
@@ -10,14 +10,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-TEST(HandshakeTurns, AFloodFromOneAddressWaitsAndThenIsTurnedAway) {
+TEST(Handshakes, AFloodFromOneAddressWaitsAndThenIsTurnedAway) {
   const MonotonicTime now(std::chrono::hours(5));
-  HandshakeTurns turns;
-  for (int i = 0; i < 200; ++i) ASSERT_EQ(turns.Take(1, now), Duration(0));
-  for (int i = 1; i <= 200; ++i) ASSERT_EQ(turns.Take(1, now), i * milliseconds(5));
-  EXPECT_EQ(turns.Take(1, now), std::nullopt);
-  EXPECT_EQ(turns.Take(2, now), Duration(0)) << "another address";
-  EXPECT_EQ(turns.Take(1, now + seconds(2)), Duration(0));
+  Handshakes turns;
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(turns.TakeTurn(1, now), Duration(0));
+  for (int i = 1; i <= 200; ++i) ASSERT_EQ(turns.TakeTurn(1, now), i * milliseconds(5));
+  EXPECT_EQ(turns.TakeTurn(1, now), std::nullopt);
+  EXPECT_EQ(turns.TakeTurn(2, now), Duration(0)) << "another address";
+  EXPECT_EQ(turns.TakeTurn(1, now + seconds(2)), Duration(0));
 }
 
 TEST(NetworkNumber, IsOfAHostOrOfItsNetwork) {
