@@ -18,6 +18,10 @@ function(ringfort_compile_options target)
 endfunction()
 
 function(ringfort_sanitize target)
+  if(RINGFORT_BUILD_FUZZERS)
+    # Without it a fuzzer sees the branches of its own file only, and guesses at the rest.
+    target_compile_options(${target} PRIVATE -fsanitize=fuzzer-no-link)
+  endif()
   if(RINGFORT_SANITIZE)
     target_compile_options(${target} PRIVATE -fsanitize=${RINGFORT_SANITIZE} -fno-omit-frame-pointer)
     target_link_options(${target} PUBLIC -fsanitize=${RINGFORT_SANITIZE})

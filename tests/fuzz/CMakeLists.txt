@@ -1,4 +1,4 @@
-# libFuzzer targets: preset `fuzz`, then e.g. build/fuzz/fuzz/wal_recovery_fuzz -max_total_time=60
+# libFuzzer targets: scripts/fuzz builds and runs them.
 if(NOT RINGFORT_BUILD_FUZZERS)
   return()
 endif()
@@ -18,4 +18,6 @@ endfunction()
 ringfort_fuzz_target(wal_recovery_fuzz LINKS ringfort_wal)
 ringfort_fuzz_target(frame_fuzz LINKS ringfort_wire)
 ringfort_fuzz_target(peer_message_fuzz LINKS ringfort_sim_cluster)
-ringfort_fuzz_target(trust_fuzz LINKS ringfort_tls)
+ringfort_fuzz_target(handshake_fuzz LINKS ringfort_net)
+ringfort_fuzz_target(token_fuzz LINKS ringfort_tls)
+ringfort_fuzz_target(request_fuzz LINKS ringfort_sim)
