@@ -4,11 +4,13 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "tools/cli/interrupt.h"
 
 namespace ringfort::bench {
@@ -19,10 +21,36 @@ using Clock = std::chrono::steady_clock;
 constexpr std::uint64_t kKeysOfAShardKey = 100;
 
 Key KeyOf(const LoadOptions& options, std::uint64_t number) {
-  if (!options.grouped) return options.prefix + "bench/" + std::to_string(number);
-  std::string place = std::to_string(number % kKeysOfAShardKey);
-  if (place.size() == 1) place.insert(0, "0");
-  return {options.prefix + "ycsb/" + std::to_string(number / kKeysOfAShardKey), place};
+  Key key = options.prefix + (options.grouped ? "ycsb/" : "bench/") +
+            std::to_string(options.grouped ? number / kKeysOfAShardKey : number);
+  if (key.shard_key.size() < options.key_bytes) key.shard_key.resize(options.key_bytes, '.');
+  if (!options.grouped) return key;
+  key.sort_key = std::to_string(number % kKeysOfAShardKey);
+  if (key.sort_key.size() == 1) key.sort_key.insert(0, "0");
+  return key;
+}
+
+void Stamp(std::uint64_t key, std::string* value) {
+  char stamp[sizeof(key)];
+  StoreLittle(stamp, key);
+  std::copy_n(stamp, std::min(sizeof(stamp), value->size()), value->begin());
+}
+
+bool HasStamp(std::string_view value, std::uint64_t key) {
+  std::string stamp(std::min(sizeof(key), value.size()), '\0');
+  Stamp(key, &stamp);
+  return value.starts_with(stamp);
+}
+
+/// Whether what was read is the value of that key; none: the answer has no value.
+std::optional<bool> IsRight(const Found& found, std::uint64_t key) {
+  return HasStamp(found.value, key);
+}
+std::optional<bool> IsRight(const ScanPage& page, std::uint64_t key) {
+  return !page.entries.empty() && HasStamp(page.entries.front().value, key);
+}
+std::optional<bool> IsRight(Version /*written*/, std::uint64_t /*key*/) {
+  return std::nullopt;
 }
 
 /// Bytes that do not compress, so that the disk sees the load that is asked for.
@@ -113,31 +141,45 @@ class Lane {
     return choice;
   }
 
+  /// Good until this thread asks again.
+  std::string_view ValueOf(std::uint64_t key) const {
+    thread_local std::string value;
+    if (value.size() != value_.size()) value = value_;
+    Stamp(key, &value);
+    return value;
+  }
+
   void Send(const Choice& choice, Clock::time_point begin) {
     const Key key = KeyOf(options_, choice.key);
     const auto done = [this, choice, begin](const auto& answer) {
-      OnAnswer(choice, begin, answer.status());
+      OnAnswer(choice, begin, answer.status(),
+               answer.ok() ? IsRight(*answer, choice.key) : std::nullopt);
     };
     switch (choice.kind) {
       case RequestKind::kRead: return client_.AsyncGet(key, options_.get, done);
       case RequestKind::kUpdate:
-      case RequestKind::kInsert: return client_.AsyncPut(key, value_, options_.put, done);
+      case RequestKind::kInsert:
+        return client_.AsyncPut(key, ValueOf(choice.key), options_.put, done);
       case RequestKind::kScan:
         return client_.AsyncScan(key.shard_key, {.begin = key.sort_key},
                                  {.limit = choice.scan_entries}, done);
       case RequestKind::kReadModifyWrite: break;
     }
-    client_.AsyncGet(key, options_.get, [this, key, done](const Result<Found>& found) {
+    client_.AsyncGet(key, options_.get, [this, key, choice, done](const Result<Found>& found) {
       if (!found.ok()) return done(found);
-      client_.AsyncPut(key, value_, options_.put, done);
+      client_.AsyncPut(key, ValueOf(choice.key), options_.put, done);
     });
   }
 
-  void OnAnswer(const Choice& choice, Clock::time_point begin, const Status& status) {
+  void OnAnswer(const Choice& choice, Clock::time_point begin, const Status& status,
+                std::optional<bool> is_right) {
     const Clock::time_point now = Clock::now();
     if (choice.kind == RequestKind::kInsert) keys_->EndInsert(choice.key);
     {
       const std::lock_guard lock(mutex_);
+      ++answered_.answered;
+      if (is_right.has_value()) ++answered_.checked;
+      if (is_right == false) ++answered_.wrong;
       if (begin >= counted_from_) {
         if (status.ok()) {
           answered_.latencies.Record(now - begin);
@@ -182,19 +224,25 @@ void LoadResult::Add(const LoadResult& other) {
   for (std::size_t i = 0; i < by_kind.size(); ++i) by_kind[i].Add(other.by_kind[i]);
   for (const auto& [kind, count] : other.errors) errors[kind] += count;
   seconds += other.seconds;
+  checked += other.checked;
+  wrong += other.wrong;
+  answered += other.answered;
 }
 
-Status LoadKeys(Client& client, const LoadOptions& options) {
+Status LoadKeys(Client& client, const LoadOptions& options,
+                const std::function<void(std::uint64_t)>& on_progress) {
   const std::string value = RandomValue(options.value_bytes, options.seed);
   const std::uint64_t at_once = LoadAtOnce(options.value_bytes);
   for (std::uint64_t key = 0; key < options.keys;) {
     std::vector<Entry> entries;
     for (; entries.size() < at_once && key < options.keys; ++key) {
       entries.push_back({KeyOf(options, key), value});
+      Stamp(key, &entries.back().value);
     }
     for (const Result<Version>& written : client.PutMany(entries)) {
       if (!written.ok()) return written.status();
     }
+    on_progress(key);
   }
   return Status::Ok();
 }

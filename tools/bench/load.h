@@ -1,5 +1,5 @@
-// ringfort-bench put, get, mixed and ycsb: requests in a closed loop, or at a fixed rate, and what
-// is measured of them.
+// ringfort-bench put, get, scan, mixed and ycsb: requests in a closed loop, or at a fixed rate, and
+// what is measured of them.
 #pragma once
 
 #include <algorithm>
@@ -36,6 +36,9 @@ struct LoadOptions {
   std::uint64_t keys = 0;
   /// Before each key: loads with different ones meet nowhere.
   std::string prefix = {};
+  /// Shorter shard keys are filled up to this.
+  std::size_t key_bytes = 0;
+  /// Each value begins with a stamp of its key, of at most 8 bytes.
   std::size_t value_bytes = 0;
   std::chrono::milliseconds warmup{0};
   std::chrono::milliseconds duration{0};
@@ -54,6 +57,11 @@ struct LoadResult {
   /// Gets of keys that were not there: the key space was not loaded, or lost.
   ErrorCounts errors;
   double seconds = 0;
+  /// Values that were read and compared with their key, and those that were another key's.
+  std::uint64_t checked = 0;
+  std::uint64_t wrong = 0;
+  /// All that were answered, in the warm-up, too.
+  std::uint64_t answered = 0;
 
   void Add(const LoadResult& other);
 };
@@ -66,8 +74,10 @@ constexpr std::uint64_t LoadAtOnce(std::size_t value_bytes) {
   return std::clamp<std::uint64_t>(kMostBytes / std::max<std::uint64_t>(value_bytes, 1), 1, kMost);
 }
 
-/// Writes every key once, many at a time. The first error ends it.
-Status LoadKeys(Client& client, const LoadOptions& options);
+/// Writes every key once, many at a time. The first error ends it. `on_progress` hears how many are
+/// written.
+Status LoadKeys(Client& client, const LoadOptions& options,
+                const std::function<void(std::uint64_t)>& on_progress);
 
 /// Requests that begin before the warm-up is over are not counted. The outstanding requests
 /// together stay far below ClientOptions::pending_bytes_max: a request that the client refuses at
@@ -77,7 +87,7 @@ Status LoadKeys(Client& client, const LoadOptions& options);
 Result<LoadResult> RunLoad(const ClientOptions& client_options, const LoadOptions& options,
                            const std::function<void(const LoadResult&)>& on_interval);
 
-/// The command: `put`, `get`, `mixed` or `ycsb`.
+/// The command: `put`, `get`, `scan`, `mixed` or `ycsb`.
 int RunLoadCommand(const cli::CommandLine& line);
 
 }  // namespace ringfort::bench

@@ -1,32 +1,53 @@
-// ringfort-bench put, get, mixed: flags in, figures out.
+// ringfort-bench put, get, scan, mixed, ycsb: flags in, figures out.
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "tools/bench/load.h"
+#include "tools/bench/plot.h"
+#include "tools/bench/processor_time.h"
 #include "tools/cli/cluster_flags.h"
 #include "tools/cli/errors.h"
 #include "tools/cli/numbers.h"
+#include "tools/ctl/output/progress.h"
 
 namespace ringfort::bench {
 namespace {
 
 constexpr std::size_t kOutstandingBytesMax = std::size_t{128} << 20;
+constexpr std::chrono::milliseconds kProgressInterval{500};
 
 double Microseconds(std::chrono::nanoseconds latency) {
   return static_cast<double>(latency.count()) / 1000;
 }
 
+Workload WorkloadOf(const cli::CommandLine& line) {
+  Workload workload;
+  if (line.command() == "ycsb") workload = YcsbWorkload(line.Text("workload"));
+  if (line.command() == "get") workload.mix = {100, 0, 0, 0, 0};
+  if (line.command() == "scan") workload.mix = {0, 0, 0, 100, 0};
+  if (line.command() == "mixed") {
+    const auto gets = static_cast<std::uint32_t>(line.Number("get-percent"));
+    workload.mix = {gets, 100 - gets, 0, 0, 0};
+  }
+  if (line.Has("distribution")) {
+    const std::string name = line.Text("distribution");
+    workload.distribution = name == "uniform"   ? Distribution::kUniform
+                            : name == "zipfian" ? Distribution::kZipfian
+                                                : Distribution::kLatest;
+  }
+  return workload;
+}
+
 LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   LoadOptions options;
-  const std::uint32_t gets = line.command() == "get" ? 100
-                             : line.command() == "mixed"
-                                 ? static_cast<std::uint32_t>(line.Number("get-percent"))
-                                 : 0;
-  options.workload.mix = {gets, 100 - gets, 0, 0, 0};
-  if (line.command() == "ycsb") {
-    options.workload = YcsbWorkload(line.Text("workload"));
-    options.grouped = true;
-  }
+  options.workload = WorkloadOf(line);
+  options.grouped = line.command() == "ycsb" || line.command() == "scan";
+  options.key_bytes = line.Number("key_bytes");
   if (line.Has("rate")) options.rate = static_cast<double>(line.Number("rate"));
   options.outstanding = line.Number("outstanding");
   options.clients = line.Number("clients");
@@ -35,7 +56,7 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   options.value_bytes = line.Number("value_bytes");
   options.warmup = line.Duration("warmup");
   options.duration = line.Duration("seconds");
-  if (line.Has("interval")) options.interval = line.Duration("interval");
+  options.interval = line.Has("interval") ? line.Duration("interval") : kProgressInterval;
   options.seed = line.Number("seed");
   if (line.Has("max_age")) options.get.max_age = line.Duration("max_age");
   if (line.Has("ttl")) options.put.ttl = line.Lifetime("ttl");
@@ -71,14 +92,20 @@ nlohmann::ordered_json FiguresJson(const LoadResult& result) {
 }
 
 void PrintJson(const cli::CommandLine& line, const LoadOptions& options, const LoadResult& result,
-               const nlohmann::ordered_json& intervals) {
+               const ProcessorTimes& cost, const nlohmann::ordered_json& intervals) {
   nlohmann::ordered_json json = {{"mode", line.command()},
                                  {"outstanding", options.outstanding},
                                  {"clients", options.clients},
                                  {"keys", options.keys},
                                  {"value_bytes", options.value_bytes}};
   json.update(FiguresJson(result));
-  if (options.interval.count() > 0) json["intervals"] = intervals;
+  json["answered"] = result.answered;
+  json["values_checked"] = result.checked;
+  json["values_wrong"] = result.wrong;
+  nlohmann::ordered_json& cpu = json["cpu_seconds_per_million"];
+  cpu = {{"client", cost.client}, {"nodes", nlohmann::ordered_json::object()}};
+  for (const auto& [node, time] : cost.nodes) cpu["nodes"][std::to_string(node)] = time;
+  if (line.Has("interval")) json["intervals"] = intervals;
   std::cout << json.dump(2) << "\n";
 }
 
@@ -106,53 +133,121 @@ void PrintKinds(const LoadResult& result) {
   }
 }
 
-}  // namespace
+/// "put, 64 outstanding, 100-byte values"
+std::string TitleOf(const cli::CommandLine& line, const LoadOptions& options) {
+  const std::string pace = options.rate > 0
+                               ? cli::CountText(line.Number("rate")) + " requests/s begun, "
+                               : std::to_string(options.outstanding) + " outstanding, ";
+  return line.command() + (line.command() == "ycsb" ? " " + line.Text("workload") : "") + ", " +
+         pace + std::to_string(options.value_bytes) + "-byte values";
+}
 
-int RunLoadCommand(const cli::CommandLine& line) {
-  const LoadOptions options = LoadOptionsOf(line);
-  if (options.outstanding * (options.value_bytes + 64) > kOutstandingBytesMax) {
-    return cli::Fail(std::cerr, line.command(),
-                     {Code::kInvalidArgument,
-                      "--outstanding times --value_bytes is over 128 MiB"
-                      " (lower one of them)"});
+void PrintText(const std::string& title, const LoadResult& result, const ProcessorTimes& cost) {
+  std::cout << title << ", " << cli::FixedText(result.seconds, 1) << " s: " << FiguresText(result)
+            << "\n";
+  PrintKinds(result);
+  std::cout << "  processor seconds for a million: client " << cli::FixedText(cost.client, 1);
+  for (const auto& [node, time] : cost.nodes) {
+    std::cout << ", node " << node << " " << cli::FixedText(time, 1);
   }
-  const bool only_writes =
-      options.workload.mix[static_cast<std::size_t>(RequestKind::kUpdate)] == 100;
-  if (!only_writes) {
-    Result<Client> client = Client::Connect(cli::OptionsOf(line));
-    if (!client.ok()) return cli::Fail(std::cerr, line.command(), client.status());
-    std::cerr << "writing " << cli::CountText(options.keys) << " keys\n";
-    const Status loaded = LoadKeys(*client, options);
-    if (!loaded.ok()) return cli::Fail(std::cerr, line.command() + ": writing the keys", loaded);
-  }
+  std::cout << "\n";
+  if (result.checked == 0) return;
+  std::cout << "  " << cli::CountText(result.checked) << " values checked, "
+            << cli::CountText(result.wrong) << " wrong\n";
+}
+
+Status LoadPhase(Client& client, const LoadOptions& options, ctl::Terminal& terminal) {
+  ctl::Progress progress(terminal);
+  ctl::ProgressState state{.total_bytes = options.keys * options.value_bytes};
+  const Status loaded = LoadKeys(client, options, [&](std::uint64_t keys) {
+    state.entries = keys;
+    state.bytes = keys * options.value_bytes;
+    progress.Show(state);
+  });
+  progress.Clear();
+  if (!loaded.ok()) return {loaded.code(), "writing the keys: " + loaded.message()};
+  state.elapsed = progress.elapsed();
+  terminal.err << "loaded " << ctl::SummaryLine(state) << "\n";
+  return Status::Ok();
+}
+
+/// Prints its figures; adds a point for each interval.
+Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions& options,
+                ctl::Terminal& terminal, std::vector<PlotPoint>* points) {
   const bool as_json = line.Text("format") == "json";
   nlohmann::ordered_json intervals = nlohmann::ordered_json::array();
+  ctl::Progress progress(terminal);
+  const double whole = std::chrono::duration<double>(options.duration).count();
   double passed = 0;
   const auto on_interval = [&](const LoadResult& part) {
     passed += part.seconds;
-    if (as_json) {
+    points->push_back({std::min(passed, whole), PerSecond(part),
+                       Microseconds(part.latencies.Percentile(0.5)) / 1000,
+                       Microseconds(part.latencies.Percentile(0.99)) / 1000});
+    if (!line.Has("interval")) {
+      progress.Show(ctl::BarText(std::min(1.0, passed / whole)) + "  " +
+                    cli::CountText(static_cast<std::uint64_t>(PerSecond(part))) + "/s  " +
+                    cli::FixedText(std::max(0.0, whole - passed), 0) + " s left");
+    } else if (as_json) {
       intervals.push_back(FiguresJson(part));
-    } else if (options.interval.count() > 0) {
+    } else {
       std::cout << cli::FixedText(passed, 1) << " s: " << FiguresText(part) << std::endl;
     }
   };
+  const ProcessorTimes before = ReadProcessorTimes(client);
   const Result<LoadResult> result = RunLoad(cli::OptionsOf(line), options, on_interval);
-  if (!result.ok()) return cli::Fail(std::cerr, line.command(), result.status());
+  progress.Clear();
+  if (!result.ok()) return result.status();
+  const ProcessorTimes cost = PerRequest(before, ReadProcessorTimes(client), result->answered);
   if (as_json) {
-    PrintJson(line, options, *result, intervals);
+    PrintJson(line, options, *result, cost, intervals);
   } else {
-    const std::string pace = options.rate > 0
-                                 ? cli::CountText(line.Number("rate")) + " requests/s begun, "
-                                 : std::to_string(options.outstanding) + " outstanding, ";
-    std::cout << line.command() << (line.command() == "ycsb" ? " " + line.Text("workload") : "")
-              << ", " << pace << options.value_bytes << "-byte values, "
-              << cli::FixedText(result->seconds, 1) << " s: " << FiguresText(*result) << "\n";
-    PrintKinds(*result);
+    PrintText(TitleOf(line, options), *result, cost);
   }
-  if (result->latencies.count() > 0) return cli::kDone;
-  return cli::Fail(std::cerr, line.command(),
-                   {Code::kUnavailable, "no request succeeded: " + ErrorText(result->errors) +
-                                            " (look at ringfortctl status)"});
+  if (result->wrong > 0) {
+    return {Code::kCorruption,
+            cli::CountText(result->wrong) +
+                " reads did not find what a load writes under their key (run --phase=load first; "
+                "if nobody else writes these keys, run ringfortctl verify)"};
+  }
+  if (result->latencies.count() > 0) return Status::Ok();
+  return {Code::kUnavailable,
+          "no request succeeded: " + ErrorText(result->errors) + " (look at ringfortctl status)"};
+}
+
+Status RunPhases(const cli::CommandLine& line) {
+  const LoadOptions options = LoadOptionsOf(line);
+  if (options.outstanding * (options.key_bytes + options.value_bytes + 64) > kOutstandingBytesMax) {
+    return {Code::kInvalidArgument,
+            "--outstanding times --value_bytes is over 128 MiB (lower one of them)"};
+  }
+  Result<Client> client = Client::Connect(cli::OptionsOf(line));
+  if (!client.ok()) return client.status();
+  const std::string phase = line.Text("phase");
+  const auto unwritable = [&line] {
+    return Status(Code::kIoError, "cannot write " + line.Text("plot") + ": " +
+                                      std::strerror(errno) + " (give another --plot)");
+  };
+  std::ofstream plot;
+  if (line.Has("plot") && phase != "load") plot.open(line.Text("plot"));
+  if (plot.fail()) return unwritable();
+  ctl::Terminal terminal{
+      .out = std::cout, .err = std::cerr, .err_is_terminal = ::isatty(STDERR_FILENO) != 0};
+  if (phase == "load" || (phase == "both" && line.command() != "put")) {
+    Status loaded = LoadPhase(*client, options, terminal);
+    if (!loaded.ok() || phase == "load") return loaded;
+  }
+  std::vector<PlotPoint> points;
+  Status ran = RunPhase(line, *client, options, terminal, &points);
+  if (plot.is_open()) plot << PlotSvg(TitleOf(line, options), points) << std::flush;
+  return ran.ok() && plot.fail() ? unwritable() : ran;
+}
+
+}  // namespace
+
+int RunLoadCommand(const cli::CommandLine& line) {
+  const Status status = RunPhases(line);
+  return status.ok() ? cli::kDone : cli::Fail(std::cerr, line.command(), status);
 }
 
 }  // namespace ringfort::bench

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/descriptors.h"
+#include "ringfort/limits.h"
 #include "tools/bench/ledger_command.h"
 #include "tools/bench/load.h"
 #include "tools/bench/probe.h"
@@ -43,12 +44,26 @@ Flag Seconds(const char* initial) {
 std::vector<Flag> LoadFlags() {
   return {
       Number("outstanding", "64", "requests without an answer yet, over all clients", 1, 65'536),
-      Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 256),
+      Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 2048),
       Number("keys", "100000", "different keys", 1, 1'000'000'000),
       {.name = "prefix",
        .kind = FlagKind::kText,
        .help = "before each key: another load, with another one, does not meet this one's values",
        .placeholder = "TEXT"},
+      {.name = "distribution",
+       .kind = FlagKind::kChoice,
+       .help = "of the keys that are asked for; else uniform, or as the workload has it",
+       .choices = {"uniform", "zipfian", "latest"}},
+      {.name = "phase",
+       .kind = FlagKind::kChoice,
+       .default_value = "both",
+       .help = "only write all keys, or only measure with those that were written",
+       .choices = {"load", "run", "both"}},
+      {.name = "plot",
+       .kind = FlagKind::kText,
+       .help = "draw rate and latency over time",
+       .placeholder = "FILE.svg"},
+      Number("key_bytes", "0", "shorter shard keys are filled up to this", 0, limits::kShardKeyMax),
       Number("value_bytes", "100", "of each value", 0, 8 << 20),
       Seconds("10s"),
       {.name = "warmup",
@@ -90,6 +105,10 @@ std::vector<BenchCommand> LoadCommands() {
         .flags = LoadFlags()},
        RunLoadCommand},
       {{.name = "get", .summary = "Writes all keys, then reads random ones.", .flags = LoadFlags()},
+       RunLoadCommand},
+      {{.name = "scan",
+        .summary = "Writes all keys, then reads ranges of up to 100.",
+        .flags = LoadFlags()},
        RunLoadCommand},
       {{.name = "mixed",
         .summary = "Writes all keys, then reads and writes random ones.",

@@ -79,6 +79,12 @@ std::string SomeOf(const std::vector<std::string>& items) {
   return text;
 }
 
+std::optional<std::uint64_t> NodeReport::Counter(std::string_view name) const {
+  if (!status) return std::nullopt;
+  const auto found = std::ranges::find(status->counters, name, &CounterView::name);
+  return found == status->counters.end() ? std::nullopt : std::optional(found->value);
+}
+
 std::size_t Survey::with_primary() const {
   return static_cast<std::size_t>(std::count_if(
       shards.begin(), shards.end(), [](const ShardReport& shard) { return shard.primary != 0; }));

@@ -22,6 +22,9 @@ struct NodeReport {
   std::string down_reason;
   /// Something listens at its address and did not answer in time.
   bool hangs = false;
+
+  /// None: it is down, or has none of that name.
+  [[nodiscard]] std::optional<std::uint64_t> Counter(std::string_view name) const;
 };
 
 struct ShardReplica {

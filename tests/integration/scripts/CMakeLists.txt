@@ -7,8 +7,10 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME readme_tour
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/readme_tour_test.py ${PROJECT_SOURCE_DIR})
+  add_test(NAME bench_script
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME quickstart COMMAND ${PROJECT_SOURCE_DIR}/scripts/quickstart)
-  set_tests_properties(cluster_script readme_tour quickstart PROPERTIES
+  set_tests_properties(bench_script cluster_script readme_tour quickstart PROPERTIES
     LABELS integration RUN_SERIAL ON TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
 endif()

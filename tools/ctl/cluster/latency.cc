@@ -26,7 +26,13 @@ Latencies AskLatencies(Client& client, const std::vector<NodeView>& nodes) {
   for (const auto& report :
        survey::Ask(client, nodes, {.timeout = kAnswerMax, .load_points = 1, .busiest = 1})) {
     if (!report.status || report.status->load_history.empty()) continue;
-    latencies[report.node.id] = {report.status->load_history.back(), report.status->step_times};
+    const auto per = [&report](const char* parts, const char* wholes) {
+      const auto count = static_cast<double>(report.Counter(wholes).value_or(0));
+      return count == 0 ? 0 : static_cast<double>(report.Counter(parts).value_or(0)) / count;
+    };
+    latencies[report.node.id] = {report.status->load_history.back(), report.status->step_times,
+                                 per("log_entries", "log_writes"), per("log_entries", "log_syncs"),
+                                 per("raft_messages", "raft_batches")};
   }
   return latencies;
 }
@@ -53,6 +59,17 @@ void PrintSteps(const Latencies& latencies, std::ostream& out) {
   table.Print(out, cli::ScreenWidth(), {});
 }
 
+void PrintBatching(const Latencies& latencies, std::ostream& out) {
+  TextTable table({">node", ">entries a log write", ">entries a sync", ">Raft messages a send"});
+  for (const auto& [node, latency] : latencies) {
+    table.Add({std::to_string(node), cli::FixedText(latency.entries_per_log_write, 1),
+               cli::FixedText(latency.entries_per_sync, 1),
+               cli::FixedText(latency.messages_per_send, 1)});
+  }
+  out << "since each node's start:\n";
+  table.Print(out, cli::ScreenWidth(), {});
+}
+
 Json LatencyJson(const Latency& latency) {
   const LoadPointView& load = latency.load;
   Json json{{"reads", load.reads},
@@ -61,6 +78,9 @@ Json LatencyJson(const Latency& latency) {
             {"writes", load.writes},
             {"write_p50_us", load.write_p50.count()},
             {"write_p99_us", load.write_p99.count()},
+            {"entries_per_log_write", latency.entries_per_log_write},
+            {"entries_per_sync", latency.entries_per_sync},
+            {"messages_per_send", latency.messages_per_send},
             {"steps", Json::array()}};
   for (const StepTimesView& step : latency.steps) {
     json["steps"].push_back({{"what", step.what},

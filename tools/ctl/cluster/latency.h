@@ -15,6 +15,10 @@ namespace ringfort::ctl {
 struct Latency {
   LoadPointView load;
   std::vector<StepTimesView> steps = {};
+  /// Means since its start; 0: its release does not say.
+  double entries_per_log_write = 0;
+  double entries_per_sync = 0;
+  double messages_per_send = 0;
 };
 /// By node; without those that do not answer soon, or have run for less than that.
 using Latencies = std::map<std::uint32_t, Latency>;
@@ -25,6 +29,8 @@ Latencies AskLatencies(Client& client, const std::vector<NodeView>& nodes);
 void PrintLoads(const Latencies& latencies, std::ostream& out);
 /// A line for each node and step.
 void PrintSteps(const Latencies& latencies, std::ostream& out);
+/// A line for each node: how much goes together.
+void PrintBatching(const Latencies& latencies, std::ostream& out);
 Json LatencyJson(const Latency& latency);
 
 }  // namespace ringfort::ctl

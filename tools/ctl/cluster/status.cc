@@ -201,6 +201,8 @@ int RunStatus(const cli::CommandLine& line, Client& client, Terminal& terminal) 
     PrintLoads(latencies, terminal.out);
     terminal.out << "\n";
     PrintSteps(latencies, terminal.out);
+    terminal.out << "\n";
+    PrintBatching(latencies, terminal.out);
   } else {
     PrintStatus(*survey, line.Switch("shards"), terminal.out);
   }

@@ -1,0 +1,122 @@
+"""A cluster that is started for one measurement, and wiped after it."""
+
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BIN = pathlib.Path(os.environ.get("RINGFORT_BIN_DIR", ROOT / "build/release/bin"))
+WARM_S = 2  # Until a load has connected, written its keys and found its way.
+WINDOW_S = 3
+
+
+def Output(words, **how):
+    """What the command prints. Raises CalledProcessError, with what it said, where it fails."""
+    return subprocess.run(words, check=True, capture_output=True, text=True, stdin=subprocess.DEVNULL, **how).stdout
+
+
+def Until(holds, what, seconds=60):
+    deadline = time.monotonic() + seconds
+    while not holds():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"{what} within {seconds} s (are its ports free?)")
+        time.sleep(0.1)
+
+
+@contextlib.contextmanager
+def Running(words, **how):
+    """A process for as long as the block runs."""
+    with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, **how) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def ProcessorSeconds(pids):
+    ticks = 0
+    for pid in pids:
+        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+        ticks += int(fields[11]) + int(fields[12])
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def Config(nodes, shards):
+    lines = [f'nodes {{ id: {i} address: "127.0.0.1:{7100 + i}" zone: "zone-{i}" }}' for i in range(1, nodes + 1)]
+    return "\n".join([f'cluster_name: "measured" shards: {shards} replicas: {min(nodes, 3)}', *lines, ""])
+
+
+class Cluster:
+    """Nodes on the ports from 7101 on, by scripts/cluster. `programs` has the nodes' own; loads are always BIN's."""
+
+    def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags=""):
+        self.home = pathlib.Path(tempfile.mkdtemp(prefix="ringfort-measure-"))
+        self.env = dict(os.environ, RINGFORT_CLUSTER_DIR=str(self.home / "cluster"), RINGFORT_BIN_DIR=str(programs),
+                        RINGFORT_NODE_FLAGS=flags, RINGFORT_SEEDS="127.0.0.1:7101")
+        self.certs = self.home / "cluster/certs"
+        self.secure = secure
+        self.env.pop("RINGFORT_TLS", None)
+        if secure:
+            self.env["RINGFORT_TLS"] = str(self.certs / "admin")
+        self.config = self.home / "cluster.textproto"
+        self.config.write_text(Config(nodes, shards))
+
+    def __enter__(self):
+        with contextlib.ExitStack() as failed:
+            failed.callback(self.__exit__)
+            self.Start()
+            failed.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        self.Do("down", "--wipe")
+        shutil.rmtree(self.home)
+
+    def Start(self):
+        self.Do("up", f"--config={self.config}", *(["--secure"] if self.secure else []))
+
+    def Do(self, *words):
+        Output([ROOT / "scripts/cluster", *words], env=self.env)
+
+    def Pids(self):
+        return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]
+
+    def Bench(self, *words):
+        return json.loads(Output([BIN / "ringfort-bench", *words, "--format=json"], env=self.env) or "{}")
+
+    def Ctl(self, *words):
+        return json.loads(Output([BIN / "ringfortctl", *words, "--format=json"], env=self.env))
+
+    def Client(self, name):
+        """The flag with which a load is a new service of that name."""
+        Output([BIN / "ringfortctl", "certs", "client", self.certs, name, "--role=readwrite"])
+        return f"--tls={self.certs / name}"
+
+    @contextlib.contextmanager
+    def Under(self, load):
+        """Load for as long as the block runs; its figures are in what it yields when the block is left."""
+        words = [BIN / "ringfort-bench", *load, "--format=json", "--seconds=30m", f"--interval={WINDOW_S}s"]
+        process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, env=self.env)
+        figures = {}
+        try:
+            time.sleep(WARM_S)
+            yield figures
+        finally:
+            process.send_signal(signal.SIGINT)
+            out, _ = process.communicate()
+        figures.update(json.loads(out))
+
+    def Shards(self):
+        return self.Ctl("status")["shards"]
+
+    def Join(self, node):
+        log = open(self.home / f"node-{node}.log", "w", encoding="utf-8")
+        return subprocess.Popen([BIN / "ringfortd", "--join=127.0.0.1:7101,127.0.0.1:7102", f"--node={node}",
+                                 f"--listen=127.0.0.1:{7100 + node}", f"--data_dir={self.home}/node-{node}"],
+                                stdout=log, stderr=log)

@@ -1,0 +1,65 @@
+"""What one client sees of others who take all they can."""
+
+import contextlib
+import socket
+import threading
+import time
+
+from .cluster import Cluster
+
+
+@contextlib.contextmanager
+def Strangers(count, slow_handshakes):
+    """So many connections, spread over three nodes, that say nothing, or one byte of a TLS handshake a second."""
+    def Drip():
+        record = b"\x16\x03\x01\x10\x00" + bytes(4096)
+        for byte in record:
+            for connection in connections:
+                with contextlib.suppress(OSError):  # The node has sent it away.
+                    connection.send(bytes([byte]))
+                if over.wait(1 / count):
+                    return
+
+    over = threading.Event()
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(socket.create_connection(("127.0.0.1", 7101 + i % 3), 10, ("127.0.0.2", 0)))
+                       for i in range(count)]
+        if slow_handshakes:
+            thread = threading.Thread(target=Drip)
+            thread.start()
+            stack.callback(thread.join)
+            stack.callback(over.set)
+        yield {}
+
+
+def Puts(*words):
+    return lambda cluster, who: cluster.Under(["put", "--prefix=flood/", who, *words])
+
+
+LARGE = Puts("--value_bytes=1000000", "--outstanding=8", "--keys=200")
+# Name: the nodes' flags, and the flood.
+FLOODS = {
+    "5,000 idle strangers": ("", lambda *_: Strangers(5000, False)),
+    "1,000 slow handshakes": ("", lambda *_: Strangers(1000, True)),
+    "puts at 10 x a limit of 300/s": ("--client_requests_per_s=300", Puts("--rate=9000")),
+    "puts at 10 x a limit of 1,000/s": ("--client_requests_per_s=1000", Puts("--rate=30000")),
+    "1 MB puts, limit 2 MiB/s": ("--client_mb_per_s=2", LARGE),
+    "1 MB puts, no limit": ("", LARGE),
+    "small puts, no limit": ("", Puts()),
+}
+
+
+def Flood(name, programs, rounds, seconds):
+    """For each round: the p99 of 600 gets a second, alone and beside the flood. With TLS, each with a name of its own."""
+    flags, flood = FLOODS[name]
+    with Cluster(programs=programs, secure=True, flags=flags) as cluster:
+        cluster.Bench("get", "--keys=1000", "--phase=load")
+        gets = ["get", "--keys=1000", "--phase=run", "--rate=600", "--warmup=300ms", f"--seconds={seconds}s", cluster.Client("good")]
+        greedy = cluster.Client("greedy")
+        for _ in range(rounds):
+            time.sleep(1)  # Until the nodes have worked off what came before.
+            alone = cluster.Bench(*gets)["p99_us"]
+            with flood(cluster, greedy) as own:
+                beside = cluster.Bench(*gets)
+            yield {"alone_p99_ms": alone / 1000, "beside_p99_ms": beside["p99_us"] / 1000, "ratio": beside["p99_us"] / alone,
+                   "errors": sum(beside["errors"].values()), "flood_per_second": own.get("ops_per_second", 0)}

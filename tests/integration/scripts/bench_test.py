@@ -1,0 +1,47 @@
+"""Types what ringfort-bench and scripts/bench offer. No figure is judged, only that it is there.
+
+usage: bench_test.py ROOT       (RINGFORT_BIN_DIR names the folder of the binaries)
+"""
+
+import json
+import subprocess
+import sys
+import unittest
+import xml.etree.ElementTree
+
+sys.path.insert(0, sys.argv.pop(1) + "/scripts")
+from measuring.cluster import ROOT, Cluster, Output  # noqa: E402
+
+SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
+
+
+class BenchTest(unittest.TestCase):
+    def assertFails(self, cluster, why, *words):
+        with self.assertRaises(subprocess.CalledProcessError) as failed:
+            cluster.Bench(*words, *SHORT)
+        self.assertIn(why, failed.exception.stderr)
+
+    def test_loads(self):
+        with Cluster(shards=4) as cluster:
+            plot = cluster.home / "plot.svg"
+            ran = cluster.Bench("scan", *SHORT, "--distribution=zipfian", "--key_bytes=300", f"--plot={plot}")
+            self.assertEqual((ran["values_checked"], ran["values_wrong"]), (ran["answered"], 0))
+            self.assertEqual([node for node, cpu in ran["cpu_seconds_per_million"]["nodes"].items() if cpu > 0], ["1", "2", "3"])
+            self.assertEqual(len(xml.etree.ElementTree.parse(plot).findall("{*}polyline")), 3)
+            self.assertFails(cluster, "give another --plot", "put", f"--plot={plot}/below-a-file.svg")
+
+            self.assertFails(cluster, "no request succeeded", "get", "--phase=run")
+            cluster.Bench("get", *SHORT, "--phase=load")
+            self.assertEqual(cluster.Bench("mixed", *SHORT, "--phase=run")["errors"], {})
+            cluster.Ctl("put", "bench/199", "another value")
+            self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
+
+    def test_script(self):
+        words = "floods --only=handshakes --rounds=1 --seconds=1 --format=json"
+        [row] = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["floods"]
+        self.assertEqual(row["errors"], 0)
+        self.assertGreater(row["ratio"], 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
