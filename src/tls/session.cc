@@ -76,7 +76,9 @@ void Session::Receive(std::span<const char> encrypted) {
 
 std::size_t Session::Read(std::span<char> room) {
   std::size_t bytes = 0;
-  while (bytes < room.size()) {
+  // To hear from OpenSSL that it has nothing costs as much as a small record.
+  while (bytes < room.size() &&
+         (memory_.taken < memory_.in.size() || SSL_pending(ssl_.get()) > 0)) {
     std::size_t more = 0;
     if (SSL_read_ex(ssl_.get(), room.data() + bytes, room.size() - bytes, &more) == 1) {
       bytes += more;

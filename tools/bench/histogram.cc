@@ -6,8 +6,6 @@
 
 namespace ringfort::bench {
 
-Histogram::Histogram() : buckets_(BucketOf(UINT64_MAX) + 1, 0) {}
-
 std::size_t Histogram::BucketOf(std::uint64_t value) {
   constexpr std::uint64_t kHalf = std::uint64_t{1} << (kSubBits - 1);
   const int bits = static_cast<int>(std::bit_width(value));
@@ -26,13 +24,16 @@ std::uint64_t Histogram::TopOf(std::size_t bucket) {
 
 void Histogram::Record(std::chrono::nanoseconds latency) {
   const auto value = static_cast<std::uint64_t>(std::max<std::int64_t>(latency.count(), 0));
-  ++buckets_[BucketOf(value)];
+  const std::size_t bucket = BucketOf(value);
+  if (bucket >= buckets_.size()) buckets_.resize(bucket + 1);
+  ++buckets_[bucket];
   ++count_;
   max_ = std::max(max_, value);
 }
 
 void Histogram::Add(const Histogram& other) {
-  for (std::size_t i = 0; i < buckets_.size(); ++i) buckets_[i] += other.buckets_[i];
+  buckets_.resize(std::max(buckets_.size(), other.buckets_.size()));
+  for (std::size_t i = 0; i < other.buckets_.size(); ++i) buckets_[i] += other.buckets_[i];
   count_ += other.count_;
   max_ = std::max(max_, other.max_);
 }

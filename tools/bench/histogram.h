@@ -11,8 +11,6 @@ namespace ringfort::bench {
 /// Not thread-safe: one for each thread, then Add.
 class Histogram {
  public:
-  Histogram();
-
   void Record(std::chrono::nanoseconds latency);
   void Add(const Histogram& other);
 
@@ -30,6 +28,7 @@ class Histogram {
   /// The largest value that falls into the bucket.
   static std::uint64_t TopOf(std::size_t bucket);
 
+  /// Up to that of the largest value: hundreds of clients have six histograms each.
   std::vector<std::uint64_t> buckets_;
   std::uint64_t count_ = 0;
   std::uint64_t max_ = 0;

@@ -188,7 +188,8 @@ class Lane {
           Count(&answered_.errors, status);
         }
       }
-      if (stopped_ || rate_ > 0) {
+      // Among hundreds of busy threads, the one that stops them may be late by many seconds.
+      if (stopped_ || rate_ > 0 || now >= counted_from_ + options_.duration) {
         if (--in_flight_ == 0) ended_.notify_all();
         return;
       }

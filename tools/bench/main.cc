@@ -44,7 +44,7 @@ Flag Seconds(const char* initial) {
 std::vector<Flag> LoadFlags() {
   return {
       Number("outstanding", "64", "requests without an answer yet, over all clients", 1, 65'536),
-      Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 2048),
+      Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 1024),
       Number("keys", "100000", "different keys", 1, 1'000'000'000),
       {.name = "prefix",
        .kind = FlagKind::kText,
