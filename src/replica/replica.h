@@ -109,7 +109,7 @@ struct ReplicaOptions {
 /// Held by its host, and by whatever is under way for it in the pool or on the disk.
 ///
 /// It has more members than other classes: the queues of requests, proposals and reads get their
-/// final form with the rest of the hot path (design.md, "Where it is going").
+/// final form with the rest of the hot path (design.md, "The hot path").
 class Replica : public std::enable_shared_from_this<Replica> {
  public:
   /// `restored.applied` must be `data`'s applied mark. Without a machine the data are lost, which
