@@ -98,15 +98,15 @@ Status ReplicaLoader::DropUnnamed(const proto::Identity& identity,
              return recovered.shard == name.shard && recovered.generation == name.generation;
            });
   });
-  const auto repaired = std::ranges::partition(unnamed, std::not_fn(is_damaged));
-  const auto damaged = repaired.empty() ? 0 : std::ranges::count_if(all, is_damaged);
+  const auto repaired = std::partition(unnamed.begin(), unnamed.end(), std::not_fn(is_damaged));
+  const auto damaged = repaired == unnamed.end() ? 0 : std::ranges::count_if(all, is_damaged);
   if (DamageWatch::AreMany(static_cast<std::size_t>(damaged), recovery.shards.size())) {
     services_->log_line(
         "the data of " + std::to_string(damaged) +
         " copies are or were damaged: the disk is bad, or there is a fault in "
         "Ringfort; what was repaired is kept too (look into it; without the files "
         "damaged-* in the data directory, the next start deletes what was repaired)");
-    unnamed.erase(repaired.begin(), repaired.end());
+    unnamed.erase(repaired, unnamed.end());
   }
   for (const storage::ShardStore::Name& name : unnamed) {
     if (Status status = services_->shards->Drop(name); !status.ok()) return status;
