@@ -12,6 +12,7 @@
 
 #include "rocks/durable_links.h"
 #include "rocks/no_options_files.h"
+#include "rocks/read_watch.h"
 #include "rocks/shared_directories.h"
 
 namespace ringfort::rocks {
@@ -46,6 +47,7 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   }
   db.compaction_readahead_size = 2 * kMiB;
   db.max_manifest_file_size = 64 * kMiB;
+  db.statistics = ReadWatch::MakeStatistics();
   // Nobody reads RocksDB's statistics here: no thread and no log lines for them.
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
@@ -55,7 +57,7 @@ rocksdb::DBOptions NodeOptions(const Options& options,
 
 rocksdb::ColumnFamilyOptions ReplicaOptions(std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = std::move(cache);
+  table.block_cache = ReadWatch::MakeBlockCache(std::move(cache));
   // Indexes and filters count against the budget, and leave the cache after the data.
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;

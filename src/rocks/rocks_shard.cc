@@ -8,12 +8,12 @@
 #include <thread>
 #include <utility>
 
-#include <rocksdb/iterator.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
 #include "base/random.h"
+#include "rocks/checked_iterator.h"
 #include "rocks/rocks_status.h"
 #include "storage/encoding.h"
 
@@ -78,7 +78,7 @@ bool IsFirstIn(const Mutation& range, const std::vector<Mutation>& mutations) {
 }
 
 /// Reads a page from where `iterator` stands.
-RangePage TakePage(rocksdb::Iterator* iterator, const RangeQuery& query) {
+RangePage TakePage(CheckedIterator* iterator, const RangeQuery& query) {
   RangePage page;
   std::size_t bytes = 0;
   while (iterator->Valid()) {
@@ -102,13 +102,14 @@ class RocksCursor final : public storage::Cursor {
     rocksdb::ReadOptions options;
     options.fill_cache = false;                           // What clients read often stays there.
     options.background_purge_on_iterator_cleanup = true;  // It may end on a loop.
-    iterator_.reset(db->NewIterator(options, family));
-    again_.reset(db->NewIterator(options, family));
+    iterator_ = std::make_unique<CheckedIterator>(db, family, options);
+    again_ = std::make_unique<CheckedIterator>(db, family, options);
     iterator_->SeekToFirst();
   }
 
   Result<bool> Next(std::size_t bytes_max, const Visit& visit) override {
     std::size_t bytes = 0;
+    rocksdb::Status status;
     do {
       for (; iterator_->Valid() && bytes < bytes_max; iterator_->Next()) {
         const rocksdb::Slice key = iterator_->key();
@@ -117,9 +118,10 @@ class RocksCursor final : public storage::Cursor {
         bytes += key.size() + value.size();
         last_.assign(key.data(), key.size());
       }
-    } while (!iterator_->Valid() && iterator_->status().IsCorruption() && ReadAgain());
-    if (iterator_->Valid()) return true;
-    if (!iterator_->status().ok()) return ReadStatus(iterator_->status(), "read all of " + name_);
+      if (iterator_->Valid()) return true;
+      status = iterator_->Check();
+    } while (!status.ok() && ReadAgain());
+    if (!status.ok()) return ReadStatus(status, "read all of " + name_);
     return false;
   }
 
@@ -139,10 +141,10 @@ class RocksCursor final : public storage::Cursor {
   }
 
   const std::string name_;
-  std::unique_ptr<rocksdb::Iterator> iterator_;
+  std::unique_ptr<CheckedIterator> iterator_;
   /// Of the same moment, for a second try. (A snapshot of RocksDB's would do, too; but where one
   /// ends, it compacts what nobody else asked for, damaged tables among it.)
-  std::unique_ptr<rocksdb::Iterator> again_;
+  std::unique_ptr<CheckedIterator> again_;
   std::string last_;
 };
 
@@ -234,14 +236,14 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
   }
   const std::uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
   const std::uint64_t skipped_before = skipped;
-  const std::unique_ptr<rocksdb::Iterator> iterator(place_.db->NewIterator(options, place_.family));
-  query.reverse ? iterator->SeekToLast() : iterator->SeekToFirst();
-  RangePage page = TakePage(iterator.get(), query);
+  CheckedIterator iterator(place_.db, place_.family, options);
+  query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
+  RangePage page = TakePage(&iterator, query);
   place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
   // Over damaged or uncached blocks an iterator just ends early: only its status tells
   // [snapshot.iterator-status].
-  if (!iterator->status().ok()) {
-    return ReadStatus(iterator->status(), "read a range of " + place_.family->GetName());
+  if (const rocksdb::Status status = iterator.Check(); !status.ok()) {
+    return ReadStatus(status, "read a range of " + place_.family->GetName());
   }
   return page;
 }

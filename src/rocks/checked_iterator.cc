@@ -1,0 +1,41 @@
+#include "rocks/checked_iterator.h"
+
+#include <chrono>
+
+namespace ringfort::rocks {
+
+CheckedIterator::CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
+                                 const rocksdb::ReadOptions& options)
+    : db_(db), family_(family), options_(options) {
+  rocksdb::ReadOptions watched = options;
+  watched.fill_cache = true;
+  if (options.read_tier == rocksdb::kBlockCacheTier) {
+    // On that tier a table that is not open leaves no trace. A deadline that is long past keeps
+    // RocksDB from the disk just as well.
+    watched.read_tier = rocksdb::kReadAllTier;
+    watched.deadline = std::chrono::microseconds(1);
+  }
+  Watch([&] { iterator_.reset(db->NewIterator(watched, family)); });
+  if (!options.fill_cache) OpenWitness();
+}
+
+void CheckedIterator::OpenWitness() {
+  rocksdb::ReadOptions options = options_;
+  options.fill_cache = false;
+  options.ignore_range_deletions = true;
+  witness_.reset(db_->NewIterator(options, family_));
+}
+
+rocksdb::Status CheckedIterator::Check() {
+  if (failed_ && options_.read_tier == rocksdb::kBlockCacheTier) {
+    return rocksdb::Status::Incomplete("a block is not in the cache");
+  }
+  if (!failed_ || !iterator_->status().ok()) return iterator_->status();
+  if (witness_ == nullptr) OpenWitness();
+  witness_->SeekToFirst();
+  while (witness_->Valid()) witness_->Next();
+  if (!witness_->status().ok()) return witness_->status();
+  return rocksdb::Status::IOError("a read of a table failed, and did not when it was repeated");
+}
+
+}  // namespace ringfort::rocks

@@ -1,0 +1,62 @@
+// An iterator that never goes on behind a read that has failed (decision 0036).
+#pragma once
+
+#include <memory>
+
+#include <rocksdb/db.h>
+#include <rocksdb/iterator.h>
+
+#include "rocks/read_watch.h"
+
+namespace ringfort::rocks {
+
+/// As rocksdb::Iterator, which in RocksDB 7.8 forgets an error that it meets at the border of a
+/// table or in a deleted range, and leaves out the rest of that level [snapshot.iterator-status].
+/// An error is final. One thread at a time.
+class CheckedIterator {
+ public:
+  /// The database is set up for ReadWatch. `family` outlives this, unless `options` are without
+  /// fill_cache, as those of a long walk are.
+  CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
+                  const rocksdb::ReadOptions& options);
+
+  void SeekToFirst() {
+    Watch([this] { iterator_->SeekToFirst(); });
+  }
+  void SeekToLast() {
+    Watch([this] { iterator_->SeekToLast(); });
+  }
+  void Seek(const rocksdb::Slice& key) {
+    Watch([&] { iterator_->Seek(key); });
+  }
+  void Next() {
+    Watch([this] { iterator_->Next(); });
+  }
+  void Prev() {
+    Watch([this] { iterator_->Prev(); });
+  }
+
+  [[nodiscard]] bool Valid() const { return !failed_ && iterator_->Valid(); }
+  [[nodiscard]] rocksdb::Slice key() const { return iterator_->key(); }
+  [[nodiscard]] rocksdb::Slice value() const { return iterator_->value(); }
+  /// Its status. Of an error that RocksDB has forgotten, it reads the range again for the cause.
+  [[nodiscard]] rocksdb::Status Check();
+
+ private:
+  void Watch(const auto& step) {
+    ReadWatch watch(options_.fill_cache);
+    step();
+    failed_ = failed_ || watch.saw_failure();
+  }
+  void OpenWitness();
+
+  rocksdb::DB* const db_;
+  rocksdb::ColumnFamilyHandle* const family_;
+  const rocksdb::ReadOptions options_;
+  std::unique_ptr<rocksdb::Iterator> iterator_;
+  /// One that knows nothing of deleted ranges: it shows too much, but forgets no error.
+  std::unique_ptr<rocksdb::Iterator> witness_;
+  bool failed_ = false;
+};
+
+}  // namespace ringfort::rocks

@@ -1,0 +1,134 @@
+// Where RocksDB's iterators forget that a read has failed (decision 0036)
+// [snapshot.iterator-status].
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "rocks/rocks_store.h"
+#include "storage/encoding.h"
+#include "tests/unit/rocks/scratch_dir.h"
+
+namespace ringfort::rocks {
+namespace {
+
+class FailedRead : public testing::Test {
+ protected:
+  using Depth = storage::ReadDepth;
+  static constexpr storage::ShardStore::Name kName{ShardId(1), storage::Generation(1)};
+  static constexpr std::size_t kValueBytes = 9000;
+
+  static std::string KeyOf(int i) { return storage::EncodeDataKey("k", std::to_string(2000 + i)); }
+  static storage::Mutation DeletionOf(int begin, int end) {
+    return {storage::Mutation::Kind::kDeleteRange, KeyOf(begin), KeyOf(end)};
+  }
+
+  void SetUp() override {
+    store_ = RocksStore::Open(scratch_.options()).value();
+    ASSERT_TRUE(store_->Create({kName}).ok());
+    data_ = store_->Open(kName).value();
+  }
+  /// Without a new mark, which would make all tables overlap.
+  void Apply(const std::vector<storage::Mutation>& mutations) {
+    ASSERT_TRUE(data_->Apply(mutations, data_->applied(), /*may_wait=*/true).ok());
+  }
+  /// Its file. Each entry has a block of its own.
+  std::string WriteTable(int begin, int end) {
+    for (int i = begin; i < end; ++i)
+      Apply({{.key = KeyOf(i), .value = std::string(kValueBytes, 'v')}});
+    EXPECT_TRUE(data_->Flush().ok());
+    // A compaction may have begun a newer one, which is compressed.
+    std::vector<std::string> files = scratch_.data_files();
+    std::erase_if(files, [](const std::string& file) {
+      std::error_code gone;
+      return std::filesystem::file_size(file, gone) < kValueBytes || gone;
+    });
+    return std::ranges::max(files);
+  }
+  /// Of the entries 0 to 39, ten in each, side by side on one level. The second one's file.
+  std::string WriteNeighbours() {
+    std::vector<std::string> flushed;
+    std::string second;
+    for (int table = 0; table < 7; ++table) {
+      flushed.push_back(WriteTable(10 * table, 10 * table + 10));
+      // With four on level 0, RocksDB rewrites the oldest to the level below.
+      while (table >= 3 && std::filesystem::exists(flushed[table - 3])) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      }
+      if (table == 4) second = std::ranges::max(scratch_.data_files());
+    }
+    // What is left on level 0 is in memory, and fails no read.
+    EXPECT_EQ(Count(40, 70, Depth::kDisk).value(), 30U);
+    return second;
+  }
+  Result<std::size_t> Count(int begin, int end, Depth depth, bool reverse = false) {
+    const auto page =
+        data_->Range({.begin = KeyOf(begin), .end = KeyOf(end), .reverse = reverse}, depth);
+    if (!page.ok()) return page.status();
+    return page->entries.size();
+  }
+  Status WalkCursor() {
+    return data_->OpenCursor()->Next(SIZE_MAX, [](std::string_view, std::string_view) {}).status();
+  }
+
+  const ScratchDir scratch_;
+  std::unique_ptr<RocksStore> store_;
+  std::shared_ptr<storage::ShardData> data_;
+};
+
+TEST_F(FailedRead, OfAColdTableBesideAWarmOneDoesNotEndARange) {
+  WriteNeighbours();
+  for (int i = 10; i < 20; ++i) ASSERT_TRUE(data_->Get(KeyOf(i), Depth::kDisk).ok());
+  EXPECT_EQ(Count(10, 40, Depth::kMemory).status().code(), Code::kUnavailable);
+  EXPECT_EQ(Count(0, 15, Depth::kMemory, /*reverse=*/true).status().code(), Code::kUnavailable);
+  EXPECT_EQ(Count(0, 40, Depth::kDisk).value(), 40U);
+  EXPECT_EQ(Count(0, 40, Depth::kMemory).value(), 40U);
+}
+
+// What is in the cache differs from copy to copy: so would their data.
+TEST_F(FailedRead, LeavesNothingOfADeletedRange) {
+  WriteNeighbours();
+  for (int i = 10; i < 20; ++i) ASSERT_TRUE(data_->Get(KeyOf(i), Depth::kDisk).ok());
+  Apply({DeletionOf(10, 40)});
+  EXPECT_EQ(Count(0, 40, Depth::kDisk).value(), 10U);
+}
+
+TEST_F(FailedRead, IsNotForgottenOverADeletedRange) {
+  WriteTable(0, 100);
+  ASSERT_EQ(Count(0, 100, Depth::kDisk).value(), 100U);
+  WriteTable(100, 101);
+  Apply({DeletionOf(0, 90)});
+  ASSERT_TRUE(data_->Flush().ok());
+  EXPECT_EQ(Count(-1, 200, Depth::kMemory).status().code(), Code::kUnavailable);
+}
+
+TEST_F(FailedRead, OfTheFirstBlockOfATableIsCorruption) {
+  const std::string second = WriteNeighbours();
+  ASSERT_TRUE(WalkCursor().ok());  // It leaves nothing in the cache that would hide the damage.
+  FlipByte(second, 10);
+  EXPECT_EQ(WalkCursor().code(), Code::kCorruption);
+  EXPECT_EQ(Count(0, 40, Depth::kDisk).status().code(), Code::kCorruption);
+}
+
+TEST_F(FailedRead, OfATableThatDoesNotOpenIsToldWithItsCause) {
+  const std::string second = WriteNeighbours();
+  data_.reset();
+  store_.reset();
+  Options options = scratch_.options();
+  options.open_files_max = 20;  // Then RocksDB opens few of them before they are read.
+  store_ = RocksStore::Open(options).value();
+  data_ = store_->Open(kName).value();
+  std::filesystem::remove(second);
+  const Result<std::size_t> count = Count(0, 40, Depth::kDisk);
+  EXPECT_EQ(count.status().code(), Code::kIoError);
+  EXPECT_NE(count.status().message().find("No such file"), std::string::npos);
+  EXPECT_EQ(Count(0, 40, Depth::kMemory).status().code(), Code::kUnavailable);
+}
+
+}  // namespace
+}  // namespace ringfort::rocks
