@@ -112,6 +112,7 @@ Status FillPage(const storage::RangePage& found, bool keys_only, ReadTime* time,
 Status AnswerScan(const storage::ShardData& data, const proto::Scan& scan, storage::ReadDepth depth,
                   const std::function<bool()>& is_over, ReadTime* time, proto::ScanPage* page) {
   storage::RangeQuery query = QueryOf(scan);
+  query.is_over = is_over;
   while (query.begin < *query.end) {
     auto found = data.Range(query, depth);
     if (!found.ok()) return found.status();

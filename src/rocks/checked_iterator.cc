@@ -1,6 +1,9 @@
 #include "rocks/checked_iterator.h"
 
 #include <chrono>
+#include <string>
+
+#include "base/check.h"
 
 namespace ringfort::rocks {
 
@@ -19,9 +22,16 @@ CheckedIterator::CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* f
   if (!options.fill_cache) OpenWitness();
 }
 
+void CheckedIterator::GoOn(bool reverse) {
+  std::string key;
+  RF_CHECK(iterator_->GetProperty("rocksdb.iterator.internal-key", &key).ok());
+  Watch([&] { reverse ? iterator_->SeekForPrev(key) : iterator_->Seek(key); });
+}
+
 void CheckedIterator::OpenWitness() {
   rocksdb::ReadOptions options = options_;
   options.fill_cache = false;
+  options.max_skippable_internal_keys = 0;
   options.ignore_range_deletions = true;
   witness_.reset(db_->NewIterator(options, family_));
 }

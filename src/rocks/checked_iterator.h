@@ -35,6 +35,10 @@ class CheckedIterator {
   void Prev() {
     Watch([this] { iterator_->Prev(); });
   }
+  /// It has stopped at ReadOptions::max_skippable_internal_keys, and can go on from there: perhaps
+  /// with the entry that it showed last.
+  [[nodiscard]] bool paused() const { return !failed_ && iterator_->status().IsIncomplete(); }
+  void GoOn(bool reverse);
 
   [[nodiscard]] bool Valid() const { return !failed_ && iterator_->Valid(); }
   [[nodiscard]] rocksdb::Slice key() const { return iterator_->key(); }

@@ -32,6 +32,8 @@ constexpr std::size_t kRecordOverhead = 16;
 /// Deleted or overwritten entries between two that a range read finds. More than overwriting alone
 /// makes: of one key, RocksDB passes over eight (max_sequential_skip_in_iterations), then seeks.
 constexpr std::uint64_t kSkippedInMemoryMax = 64;
+/// In the pool it looks after so many whether somebody still waits: a few milliseconds.
+constexpr std::uint64_t kSkippedAtOnce = 10'000;
 
 /// What an entry of a memtable takes beside its bytes.
 constexpr std::size_t kMemtableOverhead = 48;
@@ -78,10 +80,17 @@ bool IsFirstIn(const Mutation& range, const std::vector<Mutation>& mutations) {
 }
 
 /// Reads a page from where `iterator` stands.
-RangePage TakePage(CheckedIterator* iterator, const RangeQuery& query) {
+RangePage TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on) {
   RangePage page;
   std::size_t bytes = 0;
-  while (iterator->Valid()) {
+  const auto step = [&] { query.reverse ? iterator->Prev() : iterator->Next(); };
+  while (true) {
+    while (may_go_on && iterator->paused() && !query.is_over()) {
+      iterator->GoOn(query.reverse);
+      if (iterator->Valid() && !page.entries.empty() && iterator->key() == page.entries.back().key)
+        step();
+    }
+    if (!iterator->Valid()) break;
     const std::size_t entry_bytes = iterator->key().size() + iterator->value().size();
     if (!page.entries.empty() &&
         (page.entries.size() >= query.entries_max || bytes + entry_bytes > query.bytes_max)) {
@@ -90,7 +99,7 @@ RangePage TakePage(CheckedIterator* iterator, const RangeQuery& query) {
     }
     bytes += entry_bytes;
     page.entries.push_back({iterator->key().ToString(), iterator->value().ToString()});
-    query.reverse ? iterator->Prev() : iterator->Next();
+    step();
   }
   return page;
 }
@@ -229,6 +238,8 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
   const rocksdb::Slice lower(query.begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
+  const bool pauses = depth == ReadDepth::kDisk && query.is_over != nullptr;
+  if (pauses) options.max_skippable_internal_keys = kSkippedAtOnce;
   options.iterate_lower_bound = &lower;
   if (query.end.has_value()) {
     upper = rocksdb::Slice(*query.end);
@@ -238,8 +249,11 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
   const std::uint64_t skipped_before = skipped;
   CheckedIterator iterator(place_.db, place_.family, options);
   query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
-  RangePage page = TakePage(&iterator, query);
+  RangePage page = TakePage(&iterator, query, pauses);
   place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
+  if (pauses && iterator.paused()) {
+    return Status(Code::kDeadlineExceeded, "nobody waits for the scan any more");
+  }
   // Over damaged or uncached blocks an iterator just ends early: only its status tells
   // [snapshot.iterator-status].
   if (const rocksdb::Status status = iterator.Check(); !status.ok()) {

@@ -49,6 +49,9 @@ struct RangeQuery {
   bool reverse = false;               ///< From the end to the beginning.
   std::uint32_t entries_max = 1000;   ///< At most so many entries,
   std::uint32_t bytes_max = 1 << 20;  ///< and so many bytes, but at least one entry.
+  /// Asked now and then in a long run of deleted entries; true ends the read with
+  /// kDeadlineExceeded. May be null.
+  std::function<bool()> is_over = nullptr;
 };
 
 struct RangeEntry {

@@ -130,5 +130,29 @@ TEST_F(FailedRead, OfATableThatDoesNotOpenIsToldWithItsCause) {
   EXPECT_EQ(Count(0, 40, Depth::kMemory).status().code(), Code::kUnavailable);
 }
 
+using LongRun = FailedRead;
+
+TEST_F(LongRun, OfDeletedEntriesIsLeftWhenNobodyWaits) {
+  // Runs about as long as a read passes over at once, and one that is several times that.
+  std::vector<std::string> kept;
+  std::vector<storage::Mutation> mutations;
+  int next = 100'000;
+  for (const int run : {9'999, 10'000, 10'001, 10'002, 35'000}) {
+    for (int i = 0; i < run; ++i)
+      mutations.push_back({storage::Mutation::Kind::kDelete, KeyOf(next++), ""});
+    mutations.push_back({.key = kept.emplace_back(KeyOf(next++)), .value = "v"});
+  }
+  Apply(mutations);
+  for (const bool reverse : {false, true}) {
+    storage::RangeQuery query{.begin = KeyOf(100'000), .end = KeyOf(next), .reverse = reverse};
+    query.is_over = [] { return true; };
+    EXPECT_EQ(data_->Range(query, Depth::kDisk).status().code(), Code::kDeadlineExceeded);
+    query.is_over = [] { return false; };
+    const storage::RangePage page = data_->Range(query, Depth::kDisk).value();
+    EXPECT_TRUE(std::ranges::equal(page.entries, kept, {}, &storage::RangeEntry::key)) << reverse;
+    std::ranges::reverse(kept);
+  }
+}
+
 }  // namespace
 }  // namespace ringfort::rocks
