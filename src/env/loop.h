@@ -35,6 +35,8 @@ class Loop : public Executor {
   /// processor they run first, for about 2 ms at most; else nothing is waited for. Later
   /// tasks may overtake it. On this loop's thread.
   virtual void PostAfterOthers(Task task) { Post(std::move(task)); }
+  /// As Post; but on this loop's thread the task may run inside the call, before those that wait.
+  virtual void Dispatch(Task task) { Post(std::move(task)); }
   /// The clock, read now. Thread-safe.
   [[nodiscard]] virtual MonotonicTime Now() const = 0;
   /// Runs the task on this loop at `when` or soon after. Call on this loop's thread.

@@ -43,6 +43,10 @@ void EventLoop::Post(env::Task task) {
   asio::post(context_, std::move(task));
 }
 
+void EventLoop::Dispatch(env::Task task) {
+  on_thread() ? task() : Post(std::move(task));
+}
+
 void EventLoop::PostAfterOthers(env::Task task) {
   YieldThenRun(kYields, Now() + kYieldMax, std::move(task));
 }

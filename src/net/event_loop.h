@@ -32,6 +32,7 @@ class EventLoop final : public env::Loop {
   /// After Stop() the task is kept and never run.
   void Post(env::Task task) override;
   void PostAfterOthers(env::Task task) override;
+  void Dispatch(env::Task task) override;
   [[nodiscard]] MonotonicTime Now() const override;
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;
   void Cancel(env::TimerId timer) override;

@@ -238,11 +238,12 @@ void Node::Handle(std::vector<Incoming> batch) {
   }
   for (std::size_t i = 0; i < loops.size(); ++i) {
     if (by_loop[i] == nullptr) continue;
-    loops.at(i).loop()->Post([this, loop = &loops.at(i), requests = by_loop[i]] {
+    loops.at(i).loop()->Dispatch([this, loop = &loops.at(i), requests = by_loop[i]] {
+      const MonotonicTime taken_at = loop->Now();
       for (replica::Request& request : *requests) {
         const ShardId shard(request.body.shard());
         if (replica::Replica* replica = loop->Find(shard)) {
-          replica->Submit(std::move(request));
+          if (!replica->TryGet(&request, taken_at)) replica->Submit(std::move(request));
           continue;
         }
         proto::Response response =

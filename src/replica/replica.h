@@ -124,6 +124,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Events. Each may ask the host for a turn.
 
   void Submit(Request request);
+  /// Takes a get that has nothing to wait for, and needs no turn; false: it is for Submit. `now`
+  /// was read after it had arrived: the lease is judged by it.
+  bool TryGet(Request* get, MonotonicTime now);
   void Receive(const env::PeerIdentity& from, const raft::Message& message, MonotonicTime now);
   void OnStored(std::uint64_t persist_id, MonotonicTime now);
   void Tick(MonotonicTime now);

@@ -19,6 +19,9 @@ constexpr int kKeysOnLoopMax = 64;
 /// After so many bytes of answers at one moment, the pool reads the rest; and after so many bytes
 /// of writes, the rest waits for the next turn. Heartbeats go between turns.
 constexpr std::size_t kPassBytesMax = std::size_t{1} << 20;
+/// Where the last answers were larger, gets wait for a turn: there that bound holds for all
+/// connections together.
+constexpr std::size_t kAtOnceBytesMax = std::size_t{64} << 10;
 /// For so many requests a replica keeps room between two passes.
 constexpr std::size_t kMailKeptMax = 16;
 
@@ -293,6 +296,20 @@ void Replica::ProposeWrites(MonotonicTime now) {
 }
 
 // Reads.
+
+bool Replica::TryGet(Request* get, MonotonicTime now) {
+  if (!get->body.has_get() || FromAnyReplica(get->body)) return false;
+  // Submit bounds those that wait.
+  if (stopped_ || apply_blocked_ || reads_in_pool_ > 0 || !early_reads_.empty()) return false;
+  if (answered_bytes_ > kAtOnceBytesMax) return false;
+  const std::optional<LogIndex> index = raft_.ReadByLease(now);
+  if (!index || raft_.applied() < *index) return false;
+  const MonotonicTime begin = host_->Now();
+  AnswerNow(std::move(*get), now);
+  const MonotonicTime end = host_->Now();
+  load_.SpentOnLoop(end - begin, end);
+  return true;
+}
 
 void Replica::StartReads(MonotonicTime now) {
   if (read_mail_.empty()) return;
