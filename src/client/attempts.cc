@@ -159,8 +159,16 @@ void Engine::ServeWaiting(Node* node) {
   QueuedCalls& waiting = WaitingAt(node);
   if (waiting.empty() || shut_down_) return;
   const Node* before = std::exchange(serving_, node);
-  while (!waiting.empty() && node->window.HasRoom(Charge(*waiting.front(), *node))) {
-    Call* call = waiting.front();
+  while (!waiting.empty()) {
+    // Where more comes than the node takes, the oldest call is always about to end, and the node
+    // would work for nobody. Then the newest goes first (Maurer, Fail at Scale, 2015, "Adaptive
+    // LIFO").
+    const MonotonicTime answered_by =
+        loop_.Now() + std::min<Duration>(2 * node->window.latency(), waiting.front()->timeout / 2);
+    const bool is_late =
+        waiting.front()->deadline < answered_by && waiting.back()->deadline >= answered_by;
+    Call* call = is_late ? waiting.back() : waiting.front();
+    if (!node->window.HasRoom(Charge(*call, *node))) break;
     call->queued.Leave();
     if (loop_.Now() >= call->deadline) {
       OnDeadline(call);

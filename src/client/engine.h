@@ -11,7 +11,7 @@
 // repeated by the same session and sequence, so the second copy gets the first one's outcome
 // [session.outcome].
 //
-// What is on its way to one node is bounded (Window); what goes beyond waits here, in order, or is
+// What is on its way to one node is bounded (Window); what goes beyond waits here, or is
 // refused where its caller wants that. So a try's time does not run while it stands in line, and
 // what is given up is not still on its way in many copies.
 #pragma once

@@ -48,6 +48,7 @@ class IntrusiveList {
   [[nodiscard]] bool empty() const { return end_.next_ == &end_; }
   /// The list is not empty.
   [[nodiscard]] T* front() const { return static_cast<T*>(end_.next_->owner_); }
+  [[nodiscard]] T* back() const { return static_cast<T*>(end_.previous_->owner_); }
 
   /// The element is in no list by this hook.
   void PushBack(T* element) {

@@ -38,6 +38,7 @@ void Window::Ended(std::size_t bytes) {
 
 void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now) {
   const Duration took = now - sent_at;
+  latency_ = took;
   NoteRoundTrip(took, now);
   if (IsSlow(took)) return Congested(sent_at, now);
   if (IsSlowForItsSize(bytes, took)) return Shrink(sent_at, now, /*requests_too=*/false);

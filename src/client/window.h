@@ -46,6 +46,8 @@ class Window {
   /// How long the node may need for what is on its way to it, beside the usual.
   [[nodiscard]] Duration Allowance() const;
 
+  /// How long the last answer took.
+  [[nodiscard]] Duration latency() const { return latency_; }
   [[nodiscard]] std::size_t requests() const { return requests_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
@@ -73,6 +75,7 @@ class Window {
   std::size_t requests_peak_ = 0;
   std::size_t bytes_peak_ = 0;
   bool used_up_ = false;
+  Duration latency_{0};
   /// The shortest time to an answer in this half minute and in the one before: what the way takes
   /// by itself.
   Duration shortest_now_ = Duration::max();

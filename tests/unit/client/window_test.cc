@@ -138,6 +138,22 @@ TEST_F(BusyNode, ACallThatDoesNotWantToWaitIsRefusedAtOnce) {
   EXPECT_EQ(refused, 1100 - 1024);
 }
 
+TEST_F(BusyNode, ThatIsAskedTenTimesTooMuchStillAnswersInTime) {
+  ServeOneByOne(1e9, 1ms);
+  std::vector<Handle<Result<Found>>> gets;
+  const auto answered_after = [&](int milliseconds) {
+    for (int ms = 0; ms < milliseconds; ++ms) {
+      for (int i = 0; i < 10; ++i) gets.push_back(Get(KeyIn(0), {.timeout = 3s}));
+      loop_.RunFor(1ms);
+    }
+    return std::ranges::count_if(gets, [](const auto& get) {
+      return get->value && get->value->status().code() == Code::kNotFound;
+    });
+  };
+  const auto before = answered_after(6000);  // By then the oldest calls end in the queue.
+  EXPECT_GT(answered_after(2000) - before, 1500) << "of the 2,000 that it can";
+}
+
 TEST_F(BusyNode, WhatWaitsForAFrozenNodeGoesElsewhere) {
   for (int i = 0; i < 1100; ++i) Get(KeyIn(0), {.timeout = 1s});
   std::vector<Handle<Result<Found>>> gets;
