@@ -7,11 +7,14 @@
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 #include <future>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 
+#include "net/address.h"
+#include "net/clocks.h"
 #include "net/listen.h"
 
 namespace ringfort::net {
@@ -23,8 +26,10 @@ namespace http = boost::beast::http;
 using TlsStream = asio::ssl::stream<beast::tcp_stream>;
 
 constexpr std::uint32_t kHeaderBytesMax = 8 << 10;
-/// When the machine has no descriptor left, or when there are too many connections.
+/// When the machine has no descriptor left.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(20);
+/// Until a connection that was closed is gone.
+constexpr Duration kRoomPause = std::chrono::milliseconds(1);
 /// Between two connections with TLS: their signatures take an eighth of a processor at most.
 constexpr Duration kHandshakePause = std::chrono::milliseconds(5);
 
@@ -52,16 +57,38 @@ HttpRequest RequestOf(http::request<http::string_body>&& from) {
 
 }  // namespace
 
+/// What holds a connection.
+class HttpServer::Guest {
+ public:
+  virtual ~Guest() = default;
+  virtual void Drop() = 0;
+  /// kForever while the handler works for it.
+  [[nodiscard]] MonotonicTime idle_since() const { return idle_since_; }
+
+ protected:
+  void set_idle_since(MonotonicTime since) { idle_since_ = since; }
+
+ private:
+  MonotonicTime idle_since_ = MonotonicNow();
+};
+
+template <typename Kind, typename... Arguments>
+std::shared_ptr<Kind> HttpServer::AddGuest(std::uint64_t address, Arguments&&... arguments) {
+  auto guest = std::make_shared<Kind>(this, std::forward<Arguments>(arguments)...);
+  guests_.emplace_back(address, guest);
+  return guest;
+}
+
 /// One connection, with one request at a time.
 template <typename Stream>
-class HttpServer::Session : public std::enable_shared_from_this<Session<Stream>> {
+class HttpServer::Session final : public Guest,
+                                  public std::enable_shared_from_this<Session<Stream>> {
  public:
-  /// Counted by who made it. `buffer` holds what was read already.
+  /// `buffer` holds what was read already.
   Session(HttpServer* server, Stream stream, beast::flat_buffer buffer)
       : server_(server), stream_(std::move(stream)), buffer_(std::move(buffer)) {}
-  ~Session() { server_->sessions_.fetch_sub(1, std::memory_order_relaxed); }
-  Session(const Session&) = delete;
-  Session& operator=(const Session&) = delete;
+
+  void Drop() override { beast::get_lowest_layer(stream_).close(); }
 
   void Begin() {
     if constexpr (std::is_same_v<Stream, TlsStream>) {
@@ -123,6 +150,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session<Stream>>
     if (!server_->handler_) {
       return Write({.status = 503, .body = "the node is stopping (ask another)\n"});
     }
+    set_idle_since(kForever);
     server_->handler_(request, [self = this->shared_from_this()](HttpAnswer answer) {
       self->server_->loop_.Post(
           [self, answer = std::move(answer)]() mutable { self->Write(std::move(answer)); });
@@ -130,6 +158,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session<Stream>>
   }
 
   void Write(HttpAnswer answer) {
+    set_idle_since(MonotonicNow());
     response_ = {};
     response_.result(answer.status);
     response_.version(11);
@@ -173,9 +202,12 @@ class HttpServer::Session : public std::enable_shared_from_this<Session<Stream>>
 };
 
 /// A connection that may speak TLS, and has to.
-class HttpServer::Greeting : public std::enable_shared_from_this<Greeting> {
+class HttpServer::Greeting final : public Guest, public std::enable_shared_from_this<Greeting> {
  public:
-  Greeting(HttpServer* server, Tcp::socket socket) : server_(server), stream_(std::move(socket)) {}
+  Greeting(HttpServer* server, std::uint64_t address, Tcp::socket socket)
+      : server_(server), address_(address), stream_(std::move(socket)) {}
+
+  void Drop() override { stream_.close(); }
 
   void Begin() {
     stream_.expires_after(kClientTimeout);
@@ -187,20 +219,23 @@ class HttpServer::Greeting : public std::enable_shared_from_this<Greeting> {
 
  private:
   void OnDetected(ErrorCode error, bool speaks_tls) {
-    if (error) {
-      server_->sessions_.fetch_sub(1, std::memory_order_relaxed);
-    } else if (speaks_tls) {
+    if (error) return;
+    if (speaks_tls) {
       const auto credentials = server_->keyring_->current();
-      std::make_shared<Session<TlsStream>>(
-          server_, TlsStream(std::move(stream_), credentials->NewSession()), std::move(buffer_))
+      server_
+          ->AddGuest<Session<TlsStream>>(address_,
+                                         TlsStream(std::move(stream_), credentials->NewSession()),
+                                         std::move(buffer_))
           ->Begin();
     } else {
-      std::make_shared<Session<beast::tcp_stream>>(server_, std::move(stream_), std::move(buffer_))
+      server_
+          ->AddGuest<Session<beast::tcp_stream>>(address_, std::move(stream_), std::move(buffer_))
           ->RefusePlain();
     }
   }
 
   HttpServer* const server_;
+  const std::uint64_t address_;
   beast::tcp_stream stream_;
   beast::flat_buffer buffer_{kHeaderBytesMax + kBodyBytesMax};
 };
@@ -233,28 +268,44 @@ void HttpServer::TakeNoMore() {
   taken.get_future().wait();
 }
 
+bool HttpServer::MakeRoom() {
+  std::erase_if(guests_, [](const auto& one) { return one.second.expired(); });
+  if (guests_.size() + acceptors_.size() < kConnectionsMax) return true;  // Each may hold one.
+  std::map<std::uint64_t, int> counts;
+  for (const auto& [address, guest] : guests_) ++counts[address];
+  std::map<std::pair<int, MonotonicTime>, std::shared_ptr<Guest>> first_to_go;
+  for (const auto& [address, guest] : guests_) {
+    const std::shared_ptr<Guest> held = guest.lock();
+    if (held == nullptr || held->idle_since() == kForever) continue;
+    first_to_go[{-counts[address], held->idle_since()}] = held;
+  }
+  if (!first_to_go.empty()) first_to_go.begin()->second->Drop();
+  return false;
+}
+
 asio::awaitable<void> HttpServer::AcceptAll(Tcp::acceptor* acceptor) {
   asio::steady_timer pause(loop_.context());
   while (true) {
-    while (sessions_.load(std::memory_order_relaxed) >= kConnectionsMax) {
-      pause.expires_after(kAcceptPause);
-      co_await pause.async_wait(kAwait);
-    }
     auto [error, socket] = co_await acceptor->async_accept(kAwait);
     if (error) {
       pause.expires_after(kAcceptPause);
       co_await pause.async_wait(kAwait);
       continue;
     }
-    sessions_.fetch_add(1, std::memory_order_relaxed);
+    while (!MakeRoom()) {
+      pause.expires_after(kRoomPause);
+      co_await pause.async_wait(kAwait);
+    }
+    const Tcp::endpoint from = socket.remote_endpoint(error);  // If it is gone, its read fails.
+    const std::uint64_t address =
+        NetworkNumber(Address{from.address().to_string(), from.port()}.ToString());
     if (keyring_ != nullptr) {
-      std::make_shared<Greeting>(this, std::move(socket))->Begin();
+      AddGuest<Greeting>(address, address, std::move(socket))->Begin();
       pause.expires_after(kHandshakePause);
       co_await pause.async_wait(kAwait);
     } else {
-      std::make_shared<Session<beast::tcp_stream>>(
-          this, beast::tcp_stream(std::move(socket)),
-          beast::flat_buffer(kHeaderBytesMax + kBodyBytesMax))
+      AddGuest<Session<beast::tcp_stream>>(address, beast::tcp_stream(std::move(socket)),
+                                           beast::flat_buffer(kHeaderBytesMax + kBodyBytesMax))
           ->Begin();
     }
   }

@@ -2,7 +2,6 @@
 // who asks takes a request's time.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -57,7 +56,7 @@ class HttpServer {
   /// Called on the server's thread, which it must not block for long.
   using Handler = std::function<void(const HttpRequest&, Reply)>;
 
-  /// While so many connections are open, no other is taken.
+  /// For one more, the oldest idle connection of the address with the most is closed.
   static constexpr std::size_t kConnectionsMax = 64;
   /// How long a client may take to ask, or to read its answer.
   static constexpr Duration kClientTimeout = std::chrono::seconds(10);
@@ -80,6 +79,7 @@ class HttpServer {
   [[nodiscard]] std::uint16_t port() const { return port_; }
 
  private:
+  class Guest;
   template <typename Stream>
   class Session;
   class Greeting;
@@ -87,13 +87,18 @@ class HttpServer {
   HttpServer(Handler handler, std::shared_ptr<tls::Keyring> keyring)
       : handler_(std::move(handler)), keyring_(std::move(keyring)) {}
   asio::awaitable<void> AcceptAll(Tcp::acceptor* acceptor);
+  /// Whether there is room for one more; if not, begins to make some.
+  bool MakeRoom();
+  template <typename Kind, typename... Arguments>
+  std::shared_ptr<Kind> AddGuest(std::uint64_t address, Arguments&&... arguments);
 
   std::uint16_t port_ = 0;
   // Of the loop.
   Handler handler_;
   const std::shared_ptr<tls::Keyring> keyring_;
   std::vector<Tcp::acceptor> acceptors_;
-  std::atomic<std::size_t> sessions_{0};
+  /// With their addresses; the oldest first.
+  std::vector<std::pair<std::uint64_t, std::weak_ptr<Guest>>> guests_;
   /// The first to go: what is under way on it refers to the others.
   EventLoop loop_;
 };

@@ -112,15 +112,16 @@ TEST_F(HttpServerTest, OneWhoWaitsHoldsUpNobody) {
   EXPECT_TRUE(Says(slow.ReadToEnd(), "503", "late\n"));
 }
 
-TEST_F(HttpServerTest, TakesNoMoreThanItMay) {
+TEST_F(HttpServerTest, TakesNoMoreThanItMayAndWhoHasMostGivesWay) {
+  RawSocket first(server_->port());
   std::vector<std::unique_ptr<RawSocket>> idle;
   for (std::size_t i = 0; i < HttpServer::kConnectionsMax + 5; ++i) {
-    idle.push_back(std::make_unique<RawSocket>(server_->port()));
+    idle.push_back(std::make_unique<RawSocket>(server_->port(), "127.0.0.2"));
   }
-  RawSocket last(server_->port());
-  last.Write("GET /c HTTP/1.1\r\nConnection: close\r\n\r\n");
-  idle.clear();
-  EXPECT_TRUE(Says(last.ReadToEnd(), "200", "/c|\n"));
+  EXPECT_TRUE(Says(Get("/c"), "200", "/c|\n"));
+  EXPECT_FALSE(idle[5]->IsOpen());
+  EXPECT_TRUE(idle.back()->IsOpen());
+  EXPECT_TRUE(first.IsOpen());
 }
 
 class HttpsTest : public tls::WithAuthority {};
