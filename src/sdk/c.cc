@@ -41,7 +41,13 @@ struct ringfort_answer {
 };
 
 struct ringfort_client {
+  struct Token {
+    std::mutex mutex;
+    std::string text;
+  };
+
   ringfort::Client client;
+  std::shared_ptr<Token> token;
   /// Shared by its calls: a mark takes a page of memory.
   std::shared_ptr<const ringfort::ForkMark> fork_mark = std::make_shared<ringfort::ForkMark>();
 };
@@ -379,12 +385,25 @@ ringfort_call* ringfort_connect(const char* seeds, const ringfort_options* optio
     }
     if (read.timeout_ms != 0) wanted.timeout = TimeoutOf(read);
     if (read.tls != nullptr) wanted.tls = read.tls;
-    if (read.token != nullptr) wanted.token = [token = std::string(read.token)] { return token; };
+    const auto token = std::make_shared<ringfort_client::Token>();
+    if (read.token != nullptr) {
+      token->text = read.token;
+      wanted.token = [token] {
+        const std::lock_guard lock(token->mutex);
+        return token->text;
+      };
+    }
     Result<ringfort::Client> connected = ringfort::Client::Connect(std::move(wanted));
     const Status status = connected.status();
-    if (status.ok()) *client = new ringfort_client{*std::move(connected)};
+    if (status.ok()) *client = new ringfort_client{*std::move(connected), token};
     done(status);
   });
+}
+
+void ringfort_set_token(ringfort_client* client, const char* token) {
+  if (client == nullptr || token == nullptr || client->fork_mark->in_child()) return;
+  const std::lock_guard lock(client->token->mutex);
+  client->token->text = token;
 }
 
 void ringfort_close(ringfort_client* client) {

@@ -150,6 +150,9 @@ typedef struct ringfort_range {
  * returns has ended. `*client` is NULL unless its code is RINGFORT_OK. */
 RINGFORT_API ringfort_call* ringfort_connect(const char* seeds, const ringfort_options* options,
                                              ringfort_client** client);
+/* Replaces the token of a client that was connected with one. The nodes get it within 5 s, so call
+ * this half a minute before the old one ends. NULL: nothing. From any thread. */
+RINGFORT_API void ringfort_set_token(ringfort_client* client, const char* token);
 /* Ends calls without an answer by RINGFORT_CANCELLED, and frees the client; NULL: nothing. Not in a
  * callback. Handles of its calls stay valid. */
 RINGFORT_API void ringfort_close(ringfort_client* client);

@@ -192,6 +192,10 @@ class Client:
         handle, self._handle = self.__dict__.get("_handle"), None
         _c.library.ringfort_close(handle)
 
+    def set_token(self, token: str) -> None:
+        """Replaces the token that `connect` was given. Call it half a minute before the old one ends."""
+        _c.library.ringfort_set_token(self._handle, token.encode())
+
     def get(self, key: Key, *, any_replica: bool = False, max_age: Optional[float] = None,
             timeout: Optional[float] = None) -> Optional[Found]:
         """The entry, or None. `any_replica`: it may be old, and comes also while the shard has no primary. `max_age`:

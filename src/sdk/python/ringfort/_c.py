@@ -75,6 +75,7 @@ def _declare():
     handle, options, number = ctypes.c_void_p, ctypes.POINTER(Options), ctypes.c_size_t
     signatures = {
         "connect": (handle, ctypes.c_char_p, options, ctypes.POINTER(handle)),
+        "set_token": (None, handle, ctypes.c_char_p),
         "close": (None, handle),
         "get": (handle, handle, Key, options),
         "put": (handle, handle, Key, Bytes, options),
