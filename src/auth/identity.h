@@ -41,6 +41,8 @@ struct Identity {
   std::vector<std::string> groups = {};
   /// Of a token. A certificate is judged when a connection begins.
   std::chrono::system_clock::time_point good_until = std::chrono::system_clock::time_point::max();
+  /// Of a token: the name of the key that signed it.
+  std::string issuer = {};
 
   /// 0: it is none.
   [[nodiscard]] NodeId node() const;

@@ -113,7 +113,7 @@ constexpr std::array kNamed{
     Named{"moves", "ringfort_moves", "Shards that move, or wait for that, by that map.", nullptr,
           true},
     Named{"requests_limited", "ringfort_requests_limited_total",
-          "Requests of clients that asked for more than they may in a second."},
+          "How often a client over its limit had to wait, or was refused."},
     Named{"requests_unreadable", "ringfort_requests_unreadable_total",
           "Requests that could not be read."},
     Named{"requests_denied", "ringfort_requests_denied_total",

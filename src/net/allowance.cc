@@ -38,6 +38,11 @@ Duration Allowance::Take(std::size_t bytes, MonotonicTime now) {
   return Duration(0);
 }
 
+void Allowance::Charge(std::size_t bytes, MonotonicTime now) {
+  const std::lock_guard lock(mutex_);
+  bytes_until_ = std::max(bytes_until_, now) + CostOf(bytes, limits_.bytes_per_second);
+}
+
 Duration Allowance::WaitOfNext(MonotonicTime now) const {
   const std::lock_guard lock(mutex_);
   return std::max(WaitFor(requests_until_, now), WaitFor(bytes_until_, now));

@@ -33,6 +33,8 @@ class Allowance {
 
   /// A request of so many bytes comes. 0: it is taken; else how long to wait with it.
   Duration Take(std::size_t bytes, MonotonicTime now);
+  /// An answer of so many bytes leaves: the next requests pay for it.
+  void Charge(std::size_t bytes, MonotonicTime now);
   /// How long the next one would have to wait, whatever its size.
   [[nodiscard]] Duration WaitOfNext(MonotonicTime now) const;
   /// Whether a new one would allow no more than this one.

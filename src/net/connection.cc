@@ -359,6 +359,7 @@ asio::awaitable<void> Connection::WaitUntilResumed() {
 void Connection::Resume() {
   loop_->Post([self = shared_from_this()] {
     self->paused_ = false;
+    self->read_at_ = self->frame_began_at_ = self->loop_->Now();  // The pause was this side's.
     if (self->io_ != nullptr) self->io_->resumed.cancel();
   });
 }

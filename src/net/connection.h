@@ -144,6 +144,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Frames that wire::AppendFrame made.
   Sent SendEncoded(std::string_view frames);
 
+  /// Writes what was sent now, not at the end of the turn.
+  void Flush() { StartWrite(); }
+
   /// Inside OnFrames: reads no more until Resume(), which must come, and may come from any thread.
   void Pause() { paused_ = true; }
   void Resume();

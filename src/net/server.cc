@@ -20,7 +20,11 @@ constexpr Duration kPlacePause = std::chrono::milliseconds(10);
 
 Listener::Listener(std::vector<EventLoop*> loops, ListenerHooks hooks,
                    const ListenerOptions& options)
-    : loops_(std::move(loops)), shared_(options, std::move(hooks)) {}
+    : loops_(std::move(loops)), shared_(options, std::move(hooks)) {
+  for (EventLoop* loop : loops_) {
+    shared_.queues[loop] = std::make_shared<FairQueue>(loop, options.turn_bytes);
+  }
+}
 
 Result<std::unique_ptr<Listener>> Listener::Open(const std::string& address,
                                                  std::vector<EventLoop*> loops, ListenerHooks hooks,

@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <span>
@@ -19,6 +20,7 @@
 #include "net/connection.h"
 #include "net/connection_group.h"
 #include "net/dial_ledger.h"
+#include "net/fair_queue.h"
 #include "net/handshake.h"
 #include "net/handshakes.h"
 #include "net/places.h"
@@ -122,6 +124,9 @@ struct ListenerOptions {
   std::uint64_t client_bytes_max = std::uint64_t{1} << 30;
   /// Of each client: who he has proved to be, else where he is. Not of operators.
   RateLimits rate_limits = {};
+  /// What one client hands to a loop in a turn while there are others. A request counts for its
+  /// bytes and 512 more.
+  std::size_t turn_bytes = std::size_t{16} << 10;
   /// How long a client may leave a frame unfinished, or take no byte of its answers.
   Duration stuck_max = std::chrono::seconds(20);
 };
@@ -136,6 +141,12 @@ struct ListenerHooks {
   Trust trust = {};
   /// One line about a connection that was refused or closed for cause. Not limited in rate.
   std::function<void(const std::string& line)> on_event;
+  /// The same about a token that was taken: who minted it, and for whom. May be null.
+  std::function<void(const std::string& line)> on_token = nullptr;
+  /// The other side, at HOST:PORT, did not prove who it is. May be null.
+  std::function<void(const std::string& remote)> on_untrusted = nullptr;
+  /// Whether somebody may operate the cluster now: he has no rate limits. Null: nobody.
+  std::function<bool(const auth::Identity& who)> is_operator = nullptr;
 };
 
 /// Everything that a listener's connections need of it.
@@ -152,6 +163,8 @@ struct ListenerShared {
   ByteBudget client_memory;
   Places places;
   Allowances allowances;
+  /// One for each loop.
+  std::map<const EventLoop*, std::shared_ptr<FairQueue>> queues;
   Handshakes handshakes;
   ListenerCounters counters;
   ConnectionGroup group;

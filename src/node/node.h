@@ -99,6 +99,9 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   };
   /// Whether somebody may do that here, as auth::Check. Any thread.
   [[nodiscard]] Status Check(const auth::Identity& who, auth::Right right) const;
+  /// Somebody was refused before he came here: for the cluster's events. `why` names him, and holds
+  /// no text of his own. Any thread.
+  void NoteDenial(const Status& why) { denials_.Note(why, Now()); }
   /// Client requests, in a batch as they came. Any thread.
   void Handle(std::vector<Incoming> batch);
 

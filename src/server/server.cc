@@ -340,8 +340,8 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   hooks.identity = identity;
   hooks.requests = this;
   hooks.peers = links_.get();
-  hooks.trust = trust_;
   hooks.on_event = event;
+  AddTrustHooks(&hooks);
   net::ListenerOptions listener_options;
   listener_options.places.clients = descriptors_.clients;
   listener_options.places.operators = descriptors_.operators;

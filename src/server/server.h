@@ -91,6 +91,7 @@ class Server final : private net::RequestHandler {
   /// A forgotten flag does not open a node of a protected cluster.
   [[nodiscard]] Status CheckNoDowngrade(auth::Protection of_cluster) const;
   void WatchCredentials();
+  void AddTrustHooks(net::ListenerHooks* hooks);
   void AddTrustCounters(std::vector<std::pair<std::string, std::uint64_t>>* counters) const;
   /// What was asked since the last time; and how the store does.
   void AddLoadPoint();
@@ -154,6 +155,7 @@ class Server final : private net::RequestHandler {
   std::unique_ptr<LoopDelay> loop_delay_;
   std::unique_ptr<net::Listener> listener_;
   PerSecond event_lines_;
+  PerSecond token_lines_;
   PerSecond slow_lines_;
 };
 

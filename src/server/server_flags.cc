@@ -119,10 +119,10 @@ DEFINE_uint32(
     "or of its control group's memory");
 DEFINE_uint64(
     client_requests_per_s, 0,
-    "what each client may ask of this node in a second, over all its connections; then it "
-    "is told Overloaded, and how long to wait. A client is who it has proved to be, else "
+    "what each client may ask of this node in a second, over all its connections; more waits "
+    "a quarter of a second, and is then told Overloaded. A client is who it has proved to be, else "
     "where it is. Operators have no limit; 0: nobody has");
-DEFINE_uint64(client_mb_per_s, 0, "the same for the bytes of its requests, in MiB");
+DEFINE_uint64(client_mb_per_s, 0, "the same for the bytes of its requests and answers, in MiB");
 DEFINE_uint32(client_scans, 0, "so many scans each client may have under way here; 0: no limit");
 DEFINE_uint32(nodes_on_machine, 1, "how many nodes share the memory that --memory_mb=0 stands for");
 DEFINE_uint32(cache_mb, 0, "block cache for all shards, in MiB; 0: two fifths of --memory_mb");

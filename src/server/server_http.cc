@@ -50,7 +50,12 @@ Status Server::OpenHttp() {
       http_listen_,
       [this](const net::HttpRequest& request, net::HttpServer::Reply reply) {
         const Access access = [this, &request](auth::Right right) {
-          return access_->Check(request, right);
+          Result<std::string> who = access_->Check(request, right);
+          // Pages also ask to learn what to offer, and a browser first comes without a token.
+          const bool is_forged =
+              who.status().code() == Code::kUnauthenticated && !request.token.empty();
+          if (is_forged || (!who.ok() && request.is_post)) node_->NoteDenial(who.status());
+          return who;
         };
         if (more_pages_ != nullptr && more_pages_->Answer(request, access, reply)) return;
         pages_->Answer(request, access, std::move(reply));

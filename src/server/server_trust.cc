@@ -1,4 +1,6 @@
 // What a node proves to others, and what it does for one who proves nothing.
+#include <unistd.h>
+
 #include <glog/logging.h>
 
 #include <algorithm>
@@ -6,6 +8,7 @@
 #include <fstream>
 #include <utility>
 
+#include "net/clocks.h"
 #include "net/listen.h"
 #include "server/server.h"
 
@@ -64,14 +67,17 @@ Status Server::CheckNoDowngrade(auth::Protection of_cluster) const {
 Status Server::CheckProtection() {
   const Result<bool> local = net::IsLocalOnly(listen_);
   if (!local.ok()) return local.status();
-  is_open_ = !*local && trust_.keyring == nullptr && trust_.secret == nullptr;
+  if (!*local && ::geteuid() == 0) {
+    LOG(WARNING) << "the node runs as root, and needs no privilege (give it a user of its own)";
+  }
+  is_open_ = !*local && trust_.keyring == nullptr;  // A secret keeps out no client.
   if (!is_open_) return Status::Ok();
   const std::string what = "whoever reaches " + listen_ + " could read and change everything there";
   const std::string advice =
       "give the node a certificate: ringfortctl certs init, then --tls=DIR; or only --insecure, "
       "where nobody else can reach it";
   // One that was made before goes on as it was.
-  if (!flags_.insecure && !dir_->identity().has_record()) {
+  if (!flags_.insecure && trust_.secret == nullptr && !dir_->identity().has_record()) {
     return {Code::kInvalidArgument, what + " (" + advice + ")"};
   }
   LOG(WARNING) << what << " (" << advice << ")";
@@ -94,6 +100,20 @@ void Server::ReloadCredentials() {
   if (std::exchange(rechecked_, current) == current) return;
   listener_->Recheck(current);
   links_->Recheck(current);
+}
+
+void Server::AddTrustHooks(net::ListenerHooks* hooks) {
+  hooks->trust = trust_;
+  hooks->on_token = [this](const std::string& line) {
+    constexpr std::uint32_t kLinesPerSecond = 20;
+    if (token_lines_.Add(net::MonotonicNow()) <= kLinesPerSecond) LOG(INFO) << line;
+  };
+  hooks->on_untrusted = [this](const std::string& remote) {
+    node_->NoteDenial({Code::kUnauthenticated, remote + " did not prove who it is"});
+  };
+  hooks->is_operator = [this](const auth::Identity& who) {
+    return node_->Check(who, auth::Right::kOperate).ok();
+  };
 }
 
 void Server::AddTrustCounters(std::vector<std::pair<std::string, std::uint64_t>>* counters) const {

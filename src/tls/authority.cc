@@ -60,7 +60,7 @@ void Extend(X509* certificate, X509* issuer, int kind, const std::string& value)
 }
 
 /// With a serial number, a time and a subject.
-Certificate Begin(EVP_PKEY* key, const std::string& name, std::chrono::hours life) {
+Certificate Begin(EVP_PKEY* key, const std::string& name, std::chrono::seconds life) {
   Certificate certificate(X509_new());
   X509* const made = certificate.get();
   X509_set_version(made, X509_VERSION_3);
@@ -71,7 +71,7 @@ Certificate Begin(EVP_PKEY* key, const std::string& name, std::chrono::hours lif
   BN_to_ASN1_INTEGER(number, X509_get_serialNumber(made));
   BN_free(number);
   X509_gmtime_adj(X509_getm_notBefore(made), -kBeginsBeforeSeconds);
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(life).count();
+  const auto seconds = life.count();
   X509_time_adj_ex(X509_getm_notAfter(made), static_cast<int>(seconds / 86400),
                    static_cast<long>(seconds % 86400), nullptr);  // NOLINT: OpenSSL's type
   X509_set_pubkey(made, key);
@@ -158,7 +158,7 @@ Result<std::string> ClusterOf(const std::string& authority_dir) {
 }
 
 Status MakeCertificate(const std::string& authority_dir, const std::string& dir,
-                       auth::Identity identity, std::chrono::hours life) {
+                       auth::Identity identity, std::chrono::seconds life) {
   const Result<Authority> authority = LoadAuthority(authority_dir);
   if (!authority.ok()) return authority.status();
   X509* const issuer = authority->certificate.get();

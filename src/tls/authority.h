@@ -17,7 +17,7 @@ Status MakeAuthority(const std::string& dir, const std::string& cluster, std::ch
 /// `authority_dir` signs for its own cluster, whatever `identity` says. kConditionFailed when the
 /// directory has a certificate already.
 Status MakeCertificate(const std::string& authority_dir, const std::string& dir,
-                       auth::Identity identity, std::chrono::hours life);
+                       auth::Identity identity, std::chrono::seconds life);
 
 /// The certificate in `dir` counts no more: notes it in the authority's crl.pem, which nodes need
 /// in their own directories. kInvalidArgument: another authority has made it.

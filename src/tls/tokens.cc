@@ -275,7 +275,8 @@ Result<auth::Identity> TokenKeys::Judge(std::string_view token, const std::strin
                         .name = name,
                         .prefix = has_prefix ? prefix->get<std::string>() : "",
                         .groups = GroupsOf(claims),
-                        .good_until = *end};
+                        .good_until = *end,
+                        .issuer = key->first};
 }
 
 Result<std::string> DescribeToken(std::string_view token) {

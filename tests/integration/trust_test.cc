@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <csignal>
@@ -238,6 +239,8 @@ TEST_F(TrustTest, ATokenOpensOnlyItsOwnKeys) {
     return client->Put("user:7/cart", "").status().code() == Code::kPermissionDenied &&
            client->Get({"user:8/cart", "tea"}).status().code() == Code::kNotFound;
   })) << "the connection lives on, with another token";
+  EXPECT_THAT(cluster_.Output(1) + cluster_.Output(2) + cluster_.Output(3),
+              HasSubstr("readonly/user-7, minted with the key 'issuer'"));
 }
 
 // Node by node: first each takes both, then each takes only who proves himself.
@@ -312,6 +315,73 @@ TEST_F(TrustTest, NewCertificatesCountWithoutARestart) {
   Client other = Connect(bob);
   EXPECT_EQ(other.Get("key")->value, "value");
   EXPECT_TRUE(client.Put("key", "value").ok()) << "who is there stays";
+
+  // Then each node gets a key and a certificate of the new one, while calls go on.
+  replace(ada + "/ca.crt", both, false);
+  const std::jthread load([&client](const std::stop_token& stop) {
+    for (int i = 0; !stop.stop_requested(); ++i) {
+      const Status status = client.Increment(std::to_string(i % 20)).status();
+      ASSERT_TRUE(status.ok()) << status.ToString();
+    }
+  });
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    const std::filesystem::path name = std::to_string(node);
+    ASSERT_TRUE(tls::MakeCertificate(next, next / name, {.role = auth::Role::kNode, .name = name},
+                                     std::chrono::hours(24))
+                    .ok());
+    for (const char* file : {tls::kKeyFile, tls::kCertificateFile}) {
+      std::filesystem::rename(next / name / file, certs_ / name / file);
+      ::kill(cluster_.pid(node), SIGHUP);  // Also while the two do not fit.
+    }
+  }
+  replace(bob + "/ca.crt", read(next + "/ca.crt"), false);
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    EXPECT_TRUE(Eventually(seconds(20), [&] {
+      return Client::Connect({.seeds = {cluster_.address(node)}, .tls = bob}).ok();
+    })) << cluster_.Output(node);
+  }
+}
+
+TEST_F(TrustTest, ANodeWithAnotherSecretStaysOutsideAndIsToldOf) {
+  const auto secret = [this](char byte) {
+    const std::string file = certs_ + "/" + byte;
+    EXPECT_TRUE(tls::WriteNewFile(file, std::string(32, byte), true).ok());
+    return std::vector{"--cluster_secret=" + file};
+  };
+  const auto right = secret('r');
+  for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Start(node, right);
+  Client client = Connect("");
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(client); }));
+  cluster_.Kill(3);
+  cluster_.Start(3, secret('w'));
+  EXPECT_TRUE(client.Put("key", "value").ok());
+  EXPECT_TRUE(Eventually(seconds(30), [&] {
+    const auto events = client.Events({.list = EventList::kCluster});
+    return events.ok() && std::ranges::any_of(*events, [](const EventView& event) {
+             return event.what.ends_with("did not prove who it is");
+           });
+  }));
+  EXPECT_FALSE(cluster_.CaughtUp(client));
+}
+
+TEST_F(TrustTest, WhoIsNoOperatorAnyMoreHasLimits) {
+  cluster_.AddFlags({"--client_mb_per_s=1"});
+  StartWithTls();
+  Client ada = Connect(Make(auth::Role::kOperator, "ada"));
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  ASSERT_TRUE(ada.Put("key", std::string(4 << 20, 'v')).ok());
+  const auto is_limited = [&] {
+    static_cast<void>(ada.Get("key", {.timeout = seconds(1)}));
+    return std::ranges::any_of(std::array{1U, 2U, 3U}, [&](std::uint32_t node) {
+      return testing::Value(carol.NodeStatus(node)->counters,
+                            Contains(AllOf(Field(&CounterView::name, "requests_limited"),
+                                           Field(&CounterView::value, Ge(1U)))));
+    });
+  };
+  EXPECT_FALSE(is_limited());
+  using Kind = AccessChange::Kind;
+  ASSERT_TRUE(carol.ChangeAccess({.kind = Kind::kGrant, .name = "ada", .role = "readonly"}).ok());
+  EXPECT_TRUE(Eventually(seconds(20), is_limited));
 }
 
 TEST_F(TrustTest, AForgottenFlagDoesNotOpenANode) {

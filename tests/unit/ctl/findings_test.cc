@@ -110,6 +110,21 @@ TEST(Findings, WhatMakesRequestsSlow) {
   }
 }
 
+TEST(Findings, ProtectionThatIsWeakOrEnds) {
+  const auto with = [](const std::string& counter, std::uint64_t value) {
+    Sample sample;
+    sample.reports[0].status->counters.push_back({counter, value});
+    return sample.Diagnosed();
+  };
+  EXPECT_TRUE(
+      Finds(with("unprotected", 1), Severity::kWarning, "node 1 is open to whoever reaches it"));
+  EXPECT_TRUE(
+      Finds(with("half_protected", 1), Severity::kWarning, "node 1 also takes who proves nothing"));
+  EXPECT_TRUE(Finds(with("certificate_expires_in_s", 0), Severity::kCritical,
+                    "the certificate of node 1 ends in 0 days"));
+  EXPECT_TRUE(with("certificate_expires_in_s", 3'000'000).empty());
+}
+
 TEST(Findings, APeerThatSaysWhatCannotBeTrue) {
   Sample sample;
   sample.reports[0].status->counters.push_back({"peer_malformed", 12});

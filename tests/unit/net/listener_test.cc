@@ -11,6 +11,7 @@
 #include "net/server.h"
 #include "tests/unit/net/loopback.h"
 #include "wire/id_codec.h"
+#include "wire/status_codec.h"
 
 namespace ringfort::net {
 namespace {
@@ -72,8 +73,8 @@ class ListenerTest : public testing::Test {
   }
 
   /// A client past its handshake.
-  std::unique_ptr<RawSocket> Client() {
-    auto socket = std::make_unique<RawSocket>(listener_->port());
+  std::unique_ptr<RawSocket> Client(const char* from = "127.0.0.1") {
+    auto socket = std::make_unique<RawSocket>(listener_->port(), from);
     socket->WriteFrame(FrameType::kHello, 0, MakeClientHello("local", {}));
     FrameType type{};
     std::uint64_t id = 0;
@@ -89,6 +90,15 @@ class ListenerTest : public testing::Test {
     request.set_shard(shard);
     request.mutable_get_map();
     return request;
+  }
+
+  /// In one write, with the ids from 1 on.
+  static void Ask(RawSocket* client, std::uint32_t count, std::uint32_t shard = 0) {
+    std::string frames;
+    for (std::uint32_t id = 1; id <= count; ++id) {
+      ASSERT_TRUE(wire::AppendFrame(&frames, FrameType::kRequest, id, RequestOfShard(shard)));
+    }
+    client->Write(frames);
   }
 
   /// The next answer, which must be to the request `id`.
@@ -113,6 +123,59 @@ class ListenerTest : public testing::Test {
   Mailbox<std::string> events_;
   std::unique_ptr<Listener> listener_;
 };
+
+TEST_F(ListenerTest, AClientWithManyConnectionsGetsOneShareOfALoop) {
+  Open();
+  std::vector<std::unique_ptr<RawSocket>> greedy;
+  for (int i = 0; i < 8; ++i) {
+    greedy.push_back(Client("127.0.0.2"));
+    Client();  // Every second one is the other loop's.
+  }
+  const auto modest = Client();
+  Ask(modest.get(), 1);
+  const auto earlier = requests_.held.Next();
+  earlier->responder->Send(earlier->request_id, {});  // Or TCP would hold the next ones back.
+  AnswerTo(1, modest.get());
+  RunOn(&first_, [&] {  // All of it waits when the loop looks next.
+    for (const auto& connection : greedy) Ask(connection.get(), 500);
+    Ask(modest.get(), 100, /*shard=*/7);
+  });
+  int last_of_modest = 0;
+  for (int i = 0; i < 4100; ++i) {
+    const auto request = requests_.held.Next();
+    ASSERT_TRUE(request) << i;
+    if (request->request.shard() == 7) last_of_modest = i;
+  }
+  EXPECT_LT(last_of_modest, 300);
+}
+
+TEST_F(ListenerTest, OverItsLimitAClientWaitsALittleAndIsThenRefused) {
+  Open({.places = {}, .rate_limits = {.requests_per_second = 100}});
+  const auto client = Client();
+  Ask(client.get(), 1000);
+  FrameType type{};
+  std::uint64_t id = 0;
+  proto::Response response;
+  ASSERT_TRUE(client->ReadFrame(&type, &id, &response));
+  EXPECT_GE(id, 120U) << "a second's worth at once, and a quarter's one by one";
+  EXPECT_LT(id, 300U);
+  EXPECT_EQ(wire::DecodeStatus(response.error()).code(), Code::kOverloaded);
+  EXPECT_GT(wire::DecodeStatus(response.error()).retry_after().count(), 0);
+  Ask(client.get(), 1000);  // The listener ends while they wait.
+}
+
+TEST_F(ListenerTest, AnswersCountAgainstTheLimitOfBytes) {
+  Open({.places = {}, .rate_limits = {.bytes_per_second = 1000}});
+  const auto client = Client();
+  Ask(client.get(), 1);
+  const auto request = requests_.held.Next();
+  proto::Response large;
+  large.mutable_scan_page()->add_entries()->set_value(std::string(100'000, 'v'));
+  request->responder->Send(request->request_id, large);
+  EXPECT_FALSE(AnswerTo(1, client.get()).has_error());
+  Ask(client.get(), 1);
+  EXPECT_EQ(wire::DecodeStatus(AnswerTo(1, client.get()).error()).code(), Code::kOverloaded);
+}
 
 TEST_F(ListenerTest, AnswersComeBackInTheOrderInWhichTheyAreGiven) {
   Open();

@@ -78,6 +78,32 @@ class Stranger final : public Connection::Handler {
   std::string said_;
 };
 
+/// Past its TLS handshake, with every byte in the test's hands.
+struct RawTls {
+  RawTls(std::uint16_t port, const tls::Credentials& credentials)
+      : socket(port), session(credentials, tls::Session::Side::kDials) {
+    for (std::string bytes = "?"; !bytes.empty(); session.Receive(bytes)) {
+      const bool needs_more = session.Shake() == tls::Session::Progress::kNeedsMore;
+      session.TakeOutgoing(&bytes);
+      socket.Write(bytes);
+      handshake += bytes;
+      bytes = needs_more ? socket.ReadBytes() : "";
+    }
+  }
+  std::string Seal(FrameType type, const google::protobuf::MessageLite& message) {
+    std::string bytes;
+    EXPECT_TRUE(wire::AppendFrame(&bytes, type, 1, message));
+    session.Write(bytes);
+    session.TakeOutgoing(&bytes);
+    return bytes;
+  }
+
+  RawSocket socket;
+  tls::Session session;
+  /// What it has sent of that.
+  std::string handshake;
+};
+
 class TrustTest : public tls::WithAuthority {
  protected:
   ~TrustTest() override {
@@ -88,15 +114,15 @@ class TrustTest : public tls::WithAuthority {
 
   void Open(Trust trust) {
     ListenerHooks hooks;
-    hooks.identity = [] {
+    hooks.identity = [this] {
       LocalIdentity identity = NodeOne();
-      identity.cluster_name = "shop";
+      identity.cluster_name = cluster_.load();
       return identity;
     };
     hooks.requests = &within_;
     hooks.peers = &within_;
     hooks.trust = std::move(trust);
-    hooks.on_event = [](const std::string& /*line*/) {};
+    hooks.on_event = [this](const std::string& line) { events_.Put(line); };
     auto listener = Listener::Open("127.0.0.1:0", {&loop_}, std::move(hooks));
     ASSERT_TRUE(listener.ok()) << listener.status().ToString();
     listener_ = *std::move(listener);
@@ -135,6 +161,8 @@ class TrustTest : public tls::WithAuthority {
     return hello;
   }
 
+  std::atomic<const char*> cluster_ = "shop";
+  Mailbox<std::string> events_;
   EventLoop loop_;
   ConnectionGroup group_;
   Within within_{&loop_};
@@ -208,6 +236,64 @@ TEST_F(TrustTest, AnotherAuthorityCountsForNothing) {
   EXPECT_FALSE(Ask(HelloOfNode(2), other + "/2").ok());
 }
 
+TEST_F(TrustTest, ACertificateCountsForItsTimeAndItsCluster) {
+  OpenWithTls();
+  const std::string ended = dir_ + "/ended";
+  ASSERT_TRUE(tls::MakeCertificate(dir_, ended, {.role = auth::Role::kNode, .name = "2"},
+                                   std::chrono::seconds(4))
+                  .ok());
+  const auto loaded = tls::Credentials::Load(ended).value();
+  std::this_thread::sleep_until(loaded->expires_at() + std::chrono::milliseconds(100));
+  RawTls late(listener_->port(), *loaded);
+  late.socket.Write(late.Seal(FrameType::kHello, HelloOfNode(2)));
+  EXPECT_THAT(events_.Next().value_or(""), HasSubstr("expired"));
+
+  cluster_ = "bank";  // One authority for two clusters.
+  proto::Hello hello = HelloOfNode(2);
+  hello.set_cluster_name("bank");
+  const std::string of_shop = Make(auth::Role::kNode, "2");
+  EXPECT_EQ(Ask(hello, of_shop).code(), Code::kUnauthenticated);
+  EXPECT_THAT(Ask(HelloOfClient(), of_shop).message(), HasSubstr("is for cluster 'shop'"));
+}
+
+TEST_F(TrustTest, WhatWasRecordedOfTlsIsNotTakenAgain) {
+  OpenWithTls();
+  RawTls ada(listener_->port(), **tls::Credentials::Load(Make(auth::Role::kReadWrite, "ada")));
+  const std::string hello = ada.Seal(FrameType::kHello, HelloOfClient());
+  const std::string request = ada.Seal(FrameType::kRequest, proto::Request());
+  ada.socket.Write(hello + request);
+  ASSERT_TRUE(within_.requests.Next());
+  ada.socket.Write(request);
+  ada.socket.ReadToEnd();
+  RawSocket again(listener_->port());
+  again.Write(ada.handshake + hello + request);
+  EXPECT_THAT(events_.Next().value_or(""), HasSubstr("no TLS with"));
+  EXPECT_EQ(listener_->counters().requests, 1U);
+}
+
+TEST_F(TrustTest, WhoDialsWithTlsSaysNothingPlainly) {
+  Open({});
+  EXPECT_EQ(Ask(HelloOfClient(), Make(auth::Role::kReadWrite, "ada")).code(),
+            Code::kUnauthenticated);
+  EXPECT_EQ(listener_->counters().accepted, 1U);
+}
+
+TEST_F(TrustTest, AConnectionIsNotHandedToAnotherName) {
+  ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "issuer").ok());
+  OpenWithTls();
+  const auto token =
+      tls::MintTokenBy(dir_ + "/1/issuer.key",
+                       {.cluster = "shop",
+                        .name = "bob",
+                        .good_until = std::chrono::system_clock::now() + std::chrono::hours(1)});
+  RawTls ada(listener_->port(), **tls::Credentials::Load(Make(auth::Role::kReadWrite, "ada")));
+  ada.socket.Write(ada.Seal(FrameType::kHello, HelloOfClient()));
+  ada.socket.Write(ada.Seal(FrameType::kHello, HelloOfClient(token.value())));
+  ada.socket.Write(ada.Seal(FrameType::kRequest, proto::Request()));
+  ada.socket.ReadToEnd();
+  EXPECT_EQ(listener_->counters().requests, 0U);
+}
+
 TEST_F(TrustTest, ClientsHaveANameOrAreSentAway) {
   OpenWithTls();
   const std::string ada = Make(auth::Role::kReadOnly, "ada");
@@ -254,6 +340,18 @@ TEST_F(TrustTest, WithoutTlsASecretTellsNodesFromStrangers) {
   EXPECT_EQ(Ask(hello, "", secret_of("other", 'o')).code(), Code::kUnauthenticated);
   EXPECT_EQ(Ask(hello).code(), Code::kUnauthenticated) << "an empty proof";
   EXPECT_TRUE(Ask(HelloOfClient()).ok()) << "clients are asked nothing";
+
+  std::string proof;
+  for (const bool is_replayed : {false, true}) {
+    RawSocket socket(listener_->port());
+    socket.WriteFrame(FrameType::kHello, 0, hello);
+    const std::string said = hello.SerializeAsString() + socket.ReadPayload();
+    if (!is_replayed) {
+      wire::AppendFrame(&proof, FrameType::kProof, 0, secret->Prove(kDialer, said));
+    }
+    socket.Write(proof);
+    EXPECT_EQ(socket.ReadPayload().find("another secret") != std::string::npos, is_replayed);
+  }
 }
 
 TEST_F(TrustTest, WhileAClusterIsSwitchedOverBothAreTaken) {

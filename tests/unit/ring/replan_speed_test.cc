@@ -9,18 +9,11 @@
 
 #include "ring/placement.h"
 #include "ring/replan.h"
+#include "tests/unit/as_users_run_it.h"
 #include "tests/unit/ring/placement_checks.h"
 
 namespace ringfort::ring {
 namespace {
-
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr bool kAsUsersRunIt = false;
-#elif defined(__OPTIMIZE__)
-constexpr bool kAsUsersRunIt = true;
-#else
-constexpr bool kAsUsersRunIt = false;
-#endif
 
 // Of this process, so that others on the machine do not count.
 double CpuSeconds() {

@@ -1,6 +1,7 @@
 #include "tls/tokens.h"
 
 #include <gmock/gmock.h>
+#include <openssl/pem.h>
 
 #include "tests/unit/tls/scratch.h"
 #include "tls/files.h"
@@ -94,6 +95,33 @@ TEST_F(TokensTest, ForgedOnesAreRefused) {
   ExpectRefused(changed, "");
 }
 
+TEST_F(TokensTest, OfAnotherKeyWithTheSameNameAreRefused) {
+  ASSERT_TRUE(MakeTokenKey(dir_ + "/forger", "issuer").ok());
+  ExpectRefused(MintTokenBy(dir_ + "/forger/issuer.key", Ada()).value(), "signature");
+}
+
+// With claims that only other issuers make.
+TEST_F(TokensTest, BeginWhenTheySayAndNameGroups) {
+  const auto begin = system_clock::to_time_t(system_clock::now() + std::chrono::hours(1));
+  const std::string text =
+      Base64(R"({"alg":"EdDSA","kid":"issuer"})") + "." +
+      Base64(R"({"aud":["shop"],"sub":"ada","groups":["billing",7,"no name"],"nbf":)" +
+             std::to_string(begin) + R"(,"exp":)" + std::to_string(begin + 7200) + "}");
+  const std::unique_ptr<BIO, Freer<BIO_free_all>> file(
+      BIO_new_file((dir_ + "/issuer.key").c_str(), "r"));
+  const Key key(PEM_read_bio_PrivateKey(file.get(), nullptr, nullptr, nullptr));
+  const std::unique_ptr<EVP_MD_CTX, Freer<EVP_MD_CTX_free>> signer(EVP_MD_CTX_new());
+  std::string signature(64, '\0');
+  std::size_t size = signature.size();
+  ASSERT_EQ(EVP_DigestSignInit(signer.get(), nullptr, nullptr, nullptr, key.get()), 1);
+  ASSERT_EQ(EVP_DigestSign(signer.get(), reinterpret_cast<unsigned char*>(signature.data()), &size,
+                           reinterpret_cast<const unsigned char*>(text.data()), text.size()),
+            1);
+  const std::string token = text + "." + Base64(signature);
+  ExpectRefused(token, "nbf");
+  EXPECT_THAT(Judge(token, std::chrono::hours(2))->groups, testing::ElementsAre("@billing"));
+}
+
 // RFC 8037, appendix A.4: signed by the key of appendix A.2.
 TEST_F(TokensTest, AreSignedAsTheStandardSays) {
   ASSERT_TRUE(WriteNewFile(dir_ + "/" + kTokenKeysDir + "/rfc.pem",
@@ -111,6 +139,18 @@ TEST_F(TokensTest, AreSignedAsTheStandardSays) {
 
 // RFC 7515, appendix A.3 (ES256) and A.2 (RS256).
 TEST_F(TokensTest, ByCurvesAndByRsa) {
+  ASSERT_TRUE(WriteNewFile(dir_ + "/" + kTokenKeysDir + "/rs.pem",
+                           "-----BEGIN PUBLIC KEY-----\n"
+                           "MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEAofgWCuLjybRlzo0tZWJj\n"
+                           "NiuSfb4p4fAkd/wWJcyQoTbji9k0l8W26mPddxHmfHQp+Vaw+4qPCJrcS2mJPMEz\n"
+                           "P1Pt0Bm4d4QlL+yRT+SFd2lZS+pCgNMsD1W/YpRPEwOWvG6b32690r2jZ47soMZo\n"
+                           "9wGzjb/7OMg0LOL+bSf63kpaSHSXndS5z5rexMdbBYUsLA9e+KXBdQOS+UTo7WTB\n"
+                           "EMa2R2CapHg665xsmtdVMTBQY4uDZlxvb3qCo5ZwKh9kG4LT6/I5IhlJH7aGhyxX\n"
+                           "FvUK+DWNmoudF8NAco9/h9iaGNj8q2ethFkMLs91kzk2PAcDTW9gb54h4FRWyuXp\n"
+                           "oQIDAQAB\n"
+                           "-----END PUBLIC KEY-----\n",
+                           false)
+                  .ok());
   ASSERT_TRUE(WriteNewFile(dir_ + "/" + kTokenKeysDir + "/es.pem",
                            "-----BEGIN PUBLIC KEY-----\n"
                            "MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEf83OJ3D2xF1Bg8vub9tLe1gHMzV7\n"
@@ -128,6 +168,14 @@ TEST_F(TokensTest, ByCurvesAndByRsa) {
       "DtEhU3ljbEg8L38VWAfUAqOyKAM6-Xx-F4GawxaepmXFCgfTjDxw5djxLa8ISlSApmWQxfKTUJqPP3-Kg6NU1Q";
   EXPECT_TRUE(keys->Verifies("es", text, signature));
   EXPECT_FALSE(keys->Verifies("es", text.substr(1), signature));
+  const std::string_view by_rsa =
+      "cC4hiUPoj9Eetdgtv3hF80EGrhuB__dzERat0XF9g2VtQgr9PJbu3XOiZj5RZmh7AAuHIm4Bh-0Qc_lF5YKt_O"
+      "8W2Fp5jujGbds9uJdbF9CUAr7t1dnZcAcQjbKBYNX4BAynRFdiuB--f_nZLgrnbyTyWzO75vRK5h6xBArLIARN"
+      "PvkSjtQBMHlb1L07Qe7K0GarZRmB_eSN9383LcOLn6_dO--xi12jzDwusC-eOkHWEsqtFZESc6BfI7noOPqvhJ"
+      "1phCnvWh6IeYI2w9QOYEUipUTI8np6LbgGY9Fs98rqVt5AXLIhWkWywlVmtVrBp0igcN_IoypGlUPQGe77Rw";
+  EXPECT_TRUE(keys->Verifies("rs", Base64(R"({"alg":"RS256"})").append(text.substr(text.find('.'))),
+                             by_rsa));
+  EXPECT_FALSE(keys->Verifies("rs", text, by_rsa));
 }
 
 }  // namespace

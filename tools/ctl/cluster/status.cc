@@ -1,6 +1,7 @@
 #include "tools/ctl/cluster/status.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 
 #include "tools/cli/errors.h"
@@ -134,6 +135,23 @@ void PrintShards(const Survey& survey, std::ostream& out) {
   table.Print(out);
 }
 
+void PrintProtection(const Survey& survey, std::ostream& out) {
+  std::map<std::uint64_t, std::uint32_t> by_days_left;
+  for (const NodeReport& report : survey.nodes) {
+    if (report.Counter("unprotected") == 1U || report.Counter("half_protected") == 1U) {
+      out << "INSECURE: node " << report.node.id
+          << " takes who proves nothing (see ringfortctl doctor)\n";
+    }
+    if (const auto seconds = report.Counter("certificate_expires_in_s")) {
+      by_days_left.emplace(*seconds / 86'400, report.node.id);
+    }
+  }
+  if (by_days_left.empty()) return;
+  const auto [days, node] = *by_days_left.begin();
+  out << "the first certificate to end is that of node " << node << ", in " << days
+      << (days == 1 ? " day\n" : " days\n");
+}
+
 }  // namespace
 
 Json StatusJson(const Survey& survey) {
@@ -172,6 +190,7 @@ void PrintStatus(const Survey& survey, bool shards, std::ostream& out) {
   }
   const std::string missing = survey::MissingReplicas(survey);
   out << "\n" << (missing.empty() ? "every replica has caught up" : missing) << "\n";
+  PrintProtection(survey, out);
 }
 
 int RunStatus(const cli::CommandLine& line, Client& client, Terminal& terminal) {

@@ -248,7 +248,7 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, Findin
     }
     if (counter.name == "unprotected") {
       findings->push_back({Severity::kWarning, name + " is open to whoever reaches it",
-                           "it has neither certificates nor a secret, and listens for others than "
+                           "it has no certificates, and listens for others than "
                            "its own machine",
                            "give the nodes certificates (ringfortctl help certs init)"});
     }

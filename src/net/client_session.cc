@@ -1,0 +1,387 @@
+// A request passes the client's allowance, the loop's fair queue and the bounds of memory, in this
+// order. While it waits for one of the first two, nothing more is read (decision 0037).
+#include "net/client_session.h"
+
+#include <algorithm>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "base/pace.h"
+#include "net/address.h"
+#include "net/event_loop.h"
+#include "net/session_end.h"
+#include "net/slot_table.h"
+#include "wire/request_parts.h"
+#include "wire/status_codec.h"
+
+namespace ringfort::net {
+namespace {
+
+using Kind = CloseReason::Kind;
+
+/// What a client is told to wait before it sends more, when its requests fill what it may have in
+/// flight.
+constexpr std::chrono::milliseconds kOverloadedWait{20};
+/// A client that has used up its allowance waits so long at least: then several requests share a
+/// sync. And not longer than it waits for an answer before it takes the node for dead, which grows
+/// with the request's size (client/tuning.h).
+constexpr Duration kRestLeast = std::chrono::milliseconds(25);
+constexpr Duration kRestMost = std::chrono::milliseconds(250);
+constexpr Duration kRestForAByte = std::chrono::nanoseconds(230);
+/// What a request takes beside its bytes.
+constexpr std::size_t kRequestBytes = 512;
+
+/// Looks at the cluster and changes of it, which must work on a node that is full of clients.
+bool IsForOperators(const proto::Request& request) {
+  switch (request.body_case()) {
+    case proto::Request::kGetMap:
+    case proto::Request::kGetNodeStatus:
+    case proto::Request::kMeta:
+    case proto::Request::kRecoverShard:
+    case proto::Request::kDiscardVoid: return true;
+    default: return false;
+  }
+}
+
+class ClientSession final : public Connection::Handler,
+                            public Responder,
+                            public std::enable_shared_from_this<ClientSession> {
+ public:
+  ClientSession(ListenerShared* shared, std::shared_ptr<Connection> connection,
+                std::shared_ptr<Place> place, Place::Kind kind,
+                std::shared_ptr<const auth::Identity> who)
+      : shared_(shared),
+        who_(std::move(who)),
+        place_(std::move(place)),
+        has_operators_place_(kind == Place::Kind::kOperator),
+        in_flight_max_(shared->options.in_flight_max),
+        in_flight_bytes_max_(shared->options.in_flight_bytes_max),
+        connection_(std::move(connection)),
+        address_(NetworkNumber(connection_->remote())),
+        client_(who_ == nullptr ? address_ : auth::NumberOf(*who_)),
+        queue_(shared->queues.at(connection_->loop())),
+        allowance_(
+            shared->allowances.Of(who_ == nullptr ? "at " + std::to_string(address_) : who_->name,
+                                  connection_->loop()->Now())),
+        in_flight_memory_(&shared->client_memory) {
+    TellOfToken();
+  }
+
+  void OnOpen(const std::shared_ptr<Connection>& /*connection*/) override {}
+  void OnFrames(std::span<const wire::Frame> frames) override;
+  void OnPassedOver(std::uint64_t request_id) override;
+  void OnClosed(const CloseReason& reason) override;
+  void Send(std::uint64_t request_id, const proto::Response& response) override;
+
+ private:
+  struct InFlight {
+    std::uint64_t client_request_id = 0;
+    std::size_t bytes = 0;
+    /// It counts as a scan of this client.
+    bool is_scan = false;
+  };
+
+  /// Takes of waiting_ what may pass. False: nothing is to be read now, and GoOn will be called.
+  bool TakeWaiting();
+  /// False: GoOn will be called.
+  bool MayPass(const wire::Frame& request, MonotonicTime now);
+  void GoOnAfter(Duration wait);
+  void GoOn();
+  void TakeRequest(const wire::Frame& frame, MonotonicTime now);
+  /// Another token. One that is not taken changes nothing: the client hears it by the next request
+  /// for which the old one is no good any more. Says why the connection ends, if it does.
+  std::optional<CloseReason> TakeHello(const wire::Frame& frame);
+  /// Tokens are minted elsewhere: where one is shown, the cluster first learns of it.
+  void TellOfToken() const;
+  /// None when the client has as much in flight as it may.
+  std::optional<std::uint64_t> Enter(const wire::Frame& frame, bool is_scan);
+  void Refuse(std::uint64_t client_request_id, const Status& why);
+  /// There is no room for a large answer: a small one is sent all the same, instead of another an
+  /// error.
+  void SendLittle(std::uint64_t client_request_id, const proto::Response& response);
+
+  ListenerShared* const shared_;
+  /// Of the loop's thread.
+  std::shared_ptr<const auth::Identity> who_;
+  const std::shared_ptr<Place> place_;
+  const bool has_operators_place_;
+  const std::size_t in_flight_max_;
+  const std::size_t in_flight_bytes_max_;
+  const std::shared_ptr<Connection> connection_;
+  const std::uint64_t address_;
+  /// Who he has proved to be, else where he is.
+  const std::uint64_t client_;
+  const std::shared_ptr<FairQueue> queue_;
+  /// Of the loop's thread: what is left of the last read, and when that was.
+  std::span<const wire::Frame> waiting_;
+  MonotonicTime read_at_;
+  /// Something of it was refused as over the allowance.
+  bool was_limited_ = false;
+  /// Each costs the loop a signature.
+  Pace renewals_{4, std::chrono::seconds(1)};
+  /// Null: there is no limit.
+  const std::shared_ptr<Allowance> allowance_;
+  /// There is one, and he was no operator at the last read.
+  std::atomic<bool> has_limits_ = false;
+  const std::shared_ptr<std::atomic<bool>> caller_left_ =
+      std::make_shared<std::atomic<bool>>(false);
+  /// Of the loop's thread; kept for its memory.
+  std::vector<IncomingRequest> batch_;
+
+  std::mutex mutex_;
+  // With mutex_.
+  SlotTable<InFlight> in_flight_;
+  std::size_t in_flight_bytes_ = 0;
+  BudgetShare in_flight_memory_;
+};
+
+void ClientSession::OnFrames(std::span<const wire::Frame> frames) {
+  if (allowance_ != nullptr) {
+    const auto& is_operator = shared_->hooks.is_operator;
+    has_limits_ = who_ == nullptr || !is_operator || !is_operator(*who_);
+  }
+  waiting_ = frames;
+  read_at_ = connection_->loop()->Now();
+  if (!TakeWaiting()) connection_->Pause();
+}
+
+void ClientSession::GoOn() {
+  if (connection_->closed() || TakeWaiting()) connection_->Resume();
+}
+
+void ClientSession::GoOnAfter(Duration wait) {
+  EventLoop* const loop = connection_->loop();
+  loop->RunAt(loop->Now() + std::clamp(wait, kRestLeast, kRestMost),
+              [self = shared_from_this()] { self->GoOn(); });
+}
+
+bool ClientSession::TakeWaiting() {
+  const MonotonicTime now = connection_->loop()->Now();
+  std::optional<CloseReason> end;
+  for (; !waiting_.empty() && !end; waiting_ = waiting_.subspan(1)) {
+    const wire::Frame& frame = waiting_.front();
+    if (frame.type == wire::FrameType::kGoodbye) {
+      end = CloseReason{Kind::kOwner, {Code::kCancelled, "the client said goodbye"}};
+    } else if (frame.type == wire::FrameType::kHello && who_ != nullptr) {
+      end = TakeHello(frame);
+    } else if (frame.type != wire::FrameType::kRequest) {
+      end = UnexpectedFrame(frame.type, "a client");
+    } else if (MayPass(frame, now)) {
+      TakeRequest(frame, now);
+    } else {
+      break;
+    }
+  }
+  if (!batch_.empty()) {
+    shared_->counters.requests.fetch_add(batch_.size(), std::memory_order_relaxed);
+    shared_->hooks.requests->OnRequests(batch_);
+    batch_.clear();
+    connection_->Flush();  // Most gets are answered by now.
+  }
+  if (end) {
+    connection_->SayGoodbye(*std::move(end));
+    return true;
+  }
+  if (!waiting_.empty()) return false;
+  if (!std::exchange(was_limited_, false)) return true;
+  GoOnAfter(allowance_->WaitOfNext(now));  // To refuse costs nearly as much as to answer.
+  return false;
+}
+
+bool ClientSession::MayPass(const wire::Frame& request, MonotonicTime now) {
+  const Duration wait = has_limits_ ? allowance_->WaitOfNext(now) : Duration(0);
+  const Duration patience = kRestMost + kRestForAByte * std::ssize(request.payload);
+  if (wait > Duration(0) && now + wait <= read_at_ + patience) {
+    Count(&shared_->counters.requests_limited);
+    GoOnAfter(wait);
+    return false;
+  }
+  if (queue_->Take(client_, request.payload.size() + kRequestBytes, now)) return true;
+  queue_->Wait(client_, [self = shared_from_this()] { self->GoOn(); });
+  return false;
+}
+
+std::optional<CloseReason> ClientSession::TakeHello(const wire::Frame& frame) {
+  const MonotonicTime now = connection_->loop()->Now();
+  if (renewals_.WaitOf(address_, now) > Duration(0)) {
+    return CloseReason{
+        Kind::kUntrusted,
+        {Code::kOverloaded, "the client shows token after token (renew it at most once a second)"}};
+  }
+  renewals_.Count(address_, now);
+  proto::Hello hello;
+  if (!hello.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
+    return std::nullopt;
+  }
+  auto who = JudgeClient(shared_->hooks.trust, *connection_, hello,
+                         shared_->hooks.identity().cluster_name);
+  if (!who.ok() || *who == nullptr) return std::nullopt;
+  // Its place, its share and its allowance are those of the first name.
+  if ((*who)->name != who_->name) {
+    return CloseReason{Kind::kOwner,
+                       {Code::kCancelled, "the token is another's (connect anew with it)"}};
+  }
+  who_ = *std::move(who);
+  TellOfToken();
+  return std::nullopt;
+}
+
+void ClientSession::TellOfToken() const {
+  if (who_ == nullptr || who_->issuer.empty() || !shared_->hooks.on_token) return;
+  shared_->hooks.on_token(connection_->remote() + " shows a token for " + auth::UriOf(*who_) +
+                          ", minted with the key '" + who_->issuer + "'");
+}
+
+void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
+  if (has_limits_) {
+    const Duration wait = allowance_->Take(frame.payload.size(), now);
+    if (wait > Duration(0)) {
+      was_limited_ = true;
+      Count(&shared_->counters.requests_limited);
+      Status limited(Code::kOverloaded,
+                     "this client asks for more than it may in a second (send less at once)");
+      return Refuse(frame.request_id,
+                    limited.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait)));
+    }
+  }
+  if (!wire::HasFewParts(frame.payload)) {
+    Count(&shared_->counters.requests_unreadable);
+    Refuse(frame.request_id,
+           {Code::kTooLarge, "the request has too many keys or operations; send fewer at once"});
+    return;
+  }
+  IncomingRequest& incoming = batch_.emplace_back();
+  if (!incoming.request.ParseFromArray(frame.payload.data(),
+                                       static_cast<int>(frame.payload.size()))) {
+    batch_.pop_back();
+    Count(&shared_->counters.requests_unreadable);
+    // The frame was whole, so the stream is sound: only this request is answered with an error.
+    Refuse(frame.request_id, {Code::kInvalidArgument,
+                              "the request cannot be read; use a client of the cluster's release"});
+    return;
+  }
+  if (has_operators_place_ && !IsForOperators(incoming.request)) {
+    batch_.pop_back();
+    Count(&shared_->counters.closed_too_many);
+    Refuse(frame.request_id, NoPlace());
+    return;
+  }
+  const bool is_scan = has_limits_ && incoming.request.has_scan();
+  if (is_scan && !allowance_->BeginScan()) {
+    batch_.pop_back();
+    Count(&shared_->counters.requests_limited);
+    Status limited(Code::kOverloaded,
+                   "this client has as many scans under way as it may (wait until one has ended)");
+    return Refuse(frame.request_id, limited.set_retry_after(kOverloadedWait));
+  }
+  const std::optional<std::uint64_t> ticket = Enter(frame, is_scan);
+  if (!ticket) {
+    batch_.pop_back();
+    if (is_scan) allowance_->EndScan();
+    return OnPassedOver(frame.request_id);
+  }
+  incoming.request_id = *ticket;
+  incoming.caller_left = caller_left_;
+  incoming.address = address_;
+  incoming.who = who_;
+  incoming.responder = shared_from_this();
+}
+
+void ClientSession::OnPassedOver(std::uint64_t request_id) {
+  Count(&shared_->counters.requests_overloaded);
+  Status overloaded(Code::kOverloaded,
+                    "too many requests of this connection, or of all clients together, wait for "
+                    "an answer; send fewer at once");
+  Refuse(request_id, overloaded.set_retry_after(kOverloadedWait));
+}
+
+std::optional<std::uint64_t> ClientSession::Enter(const wire::Frame& frame, bool is_scan) {
+  const std::lock_guard lock(mutex_);
+  if (in_flight_.size() >= in_flight_max_ || in_flight_bytes_ >= in_flight_bytes_max_) {
+    return std::nullopt;
+  }
+  const std::size_t bytes = frame.payload.size() + kRequestBytes;
+  if (!in_flight_memory_.Cover(in_flight_bytes_ + bytes)) return std::nullopt;
+  in_flight_bytes_ += bytes;
+  place_->SetBusy();
+  return in_flight_.Insert({frame.request_id, bytes, is_scan});
+}
+
+void ClientSession::Refuse(std::uint64_t client_request_id, const Status& why) {
+  const Sent sent = connection_->SendReserved(wire::FrameType::kResponse, client_request_id,
+                                              wire::ErrorResponse(why));
+  if (sent == Sent::kFull) {
+    connection_->Close({Code::kOverloaded, "the client does not read its answers"});
+  }
+}
+
+void ClientSession::Send(std::uint64_t request_id, const proto::Response& response) {
+  std::optional<InFlight> request;
+  {
+    const std::lock_guard lock(mutex_);
+    request = in_flight_.Take(request_id);
+    if (!request) return;
+    in_flight_bytes_ -= request->bytes;
+    in_flight_memory_.Cover(in_flight_bytes_);
+    if (in_flight_.size() == 0) place_->SetIdle(connection_->loop()->Now());
+  }
+  if (request->is_scan) allowance_->EndScan();
+  switch (connection_->Send(wire::FrameType::kResponse, request->client_request_id, response)) {
+    case Sent::kQueued:
+      if (has_limits_) allowance_->Charge(response.ByteSizeLong(), connection_->loop()->Now());
+      return;
+    case Sent::kClosed: return;
+    case Sent::kTooLarge:
+      Refuse(request->client_request_id,
+             {Code::kTooLarge, "the answer is over the limit of a frame; ask for less at once"});
+      return;
+    case Sent::kFull: SendLittle(request->client_request_id, response); return;
+  }
+}
+
+// What a write led to must be told; what a read found may be asked for again.
+void ClientSession::SendLittle(std::uint64_t client_request_id, const proto::Response& response) {
+  const Sent sent =
+      connection_->SendReserved(wire::FrameType::kResponse, client_request_id, response);
+  if (sent == Sent::kQueued || sent == Sent::kClosed) return;
+  Count(&shared_->counters.requests_overloaded);
+  Status overloaded(Code::kOverloaded,
+                    "answers that were not read yet fill the memory; ask for less at once",
+                    response.has_meta() ? Effect::kUnknown : Effect::kNotApplied);
+  Refuse(client_request_id, overloaded.set_retry_after(kOverloadedWait));
+}
+
+void ClientSession::OnClosed(const CloseReason& reason) {
+  caller_left_->store(true, std::memory_order_relaxed);
+  {
+    // Answers that are due may come when the budget is no more: they find nothing.
+    const std::lock_guard lock(mutex_);
+    in_flight_memory_.Leave();
+    for (const InFlight& request : in_flight_.TakeAll()) {
+      if (request.is_scan) allowance_->EndScan();
+    }
+  }
+  shared_->places.Leave(place_);
+  shared_->counters.client_connections.fetch_sub(1, std::memory_order_relaxed);
+  shared_->counters.open_connections.fetch_sub(1, std::memory_order_relaxed);
+  if (reason.kind == Kind::kOwner && reason.status.code() == Code::kOverloaded) {
+    Count(&shared_->counters.closed_slow_reader);
+    shared_->hooks.on_event("closed the connection from " + connection_->remote() + ": " +
+                            reason.status.ToString());
+  }
+  CountEnd(shared_, connection_->remote(), reason);
+}
+
+}  // namespace
+
+std::shared_ptr<Connection::Handler> MakeClientSession(ListenerShared* shared,
+                                                       std::shared_ptr<Connection> connection,
+                                                       std::shared_ptr<Place> place,
+                                                       Place::Kind kind,
+                                                       std::shared_ptr<const auth::Identity> who) {
+  return std::make_shared<ClientSession>(shared, std::move(connection), std::move(place), kind,
+                                         std::move(who));
+}
+
+}  // namespace ringfort::net

@@ -1,0 +1,21 @@
+// The requests of one client's connection: when they are taken, and how they are answered.
+#pragma once
+
+#include <memory>
+
+#include "auth/identity.h"
+#include "net/connection.h"
+#include "net/places.h"
+#include "net/server.h"
+
+namespace ringfort::net {
+
+/// The handler of a connection whose hello was a client's, on its loop. `who` is null where nobody
+/// has to say who he is. `shared` outlives the connection's life.
+std::shared_ptr<Connection::Handler> MakeClientSession(ListenerShared* shared,
+                                                       std::shared_ptr<Connection> connection,
+                                                       std::shared_ptr<Place> place,
+                                                       Place::Kind kind,
+                                                       std::shared_ptr<const auth::Identity> who);
+
+}  // namespace ringfort::net

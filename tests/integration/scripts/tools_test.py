@@ -1,0 +1,81 @@
+"""Types what ringfortctl does with tokens, large files and Ctrl-C, against real nodes with TLS.
+
+usage: tools_test.py ROOT [PYTHON_PACKAGE]      (RINGFORT_BIN_DIR names the folder of the binaries)
+"""
+
+import importlib
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import unittest
+
+sys.path[:0] = [sys.argv[1] + "/scripts", *sys.argv[2:]]
+from measuring.cluster import BIN, Cluster, Output, Until  # noqa: E402
+
+
+class ToolsTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(shards=4, secure=True))
+
+    def Ctl(self, *words):
+        return Output([BIN / "ringfortctl", *words], env=self.cluster.env).strip()
+
+    def Begin(self, *words):
+        return subprocess.Popen([BIN / "ringfortctl", *words], env=self.cluster.env, text=True,
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+    def test_status_tells_of_certificates(self):
+        self.assertIn("in 364 days", self.Ctl("status"))
+
+    def test_tls_1_2_is_refused(self):
+        context = ssl.create_default_context()
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        with socket.create_connection(("127.0.0.1", 7101), 10) as plain, self.assertRaisesRegex(ssl.SSLError, "PROTOCOL_VERSION"):
+            context.wrap_socket(plain, server_hostname="node")
+
+    def test_largest_values_are_imported_and_an_export_is_interrupted(self):
+        file = self.cluster.home / "large.tsv"
+        file.write_text("".join(f"large-{i}\t{'v' * (8 << 20)}\n" for i in range(12)))
+        self.Ctl("import", file, "--timeout=60s")
+        with self.Begin("export", "-") as export:
+            export.stdout.read(1)
+            export.send_signal(signal.SIGINT)
+            self.assertIn("it was interrupted after", export.communicate()[1])
+
+    def test_an_interrupted_import_says_how_far_it_came(self):
+        with self.Begin("import", "-") as run:
+            print("first\t1", file=run.stdin, flush=True)
+            Until(lambda: self.Begin("get", "first").communicate()[0], "the line was not stored")
+            run.send_signal(signal.SIGINT)
+            self.assertIn("interrupted after line 1", run.stderr.read())
+
+    @unittest.skipUnless(sys.argv[2:], "the interpreter has no sanitizer")
+    def test_python_renews_a_minted_token(self):
+        ringfort = importlib.import_module("ringfort")
+        certs = self.cluster.certs
+        self.Ctl("token", "key", certs, "issuer")
+        reads, writes = (self.Ctl("token", "mint", certs / "issuer.key", "ada", "--cluster=measured", f"--role={role}")
+                         for role in ("readonly", "readwrite"))
+
+        def Connect():
+            return ringfort.connect("127.0.0.1:7101", tls=str(certs / "admin"), token=reads)
+
+        def Refusal(call):
+            try:
+                call()
+            except ringfort.Error as error:
+                return str(error)
+            return ""
+
+        Until(lambda: not Refusal(Connect), "the token was not taken")
+        with Connect() as store:
+            Until(lambda: "ada is readonly" in Refusal(lambda: store.put("key", "value")), "the put was not denied")
+            store.set_token(writes)
+            Until(lambda: not Refusal(lambda: store.put("key", "value")), "the new token was not taken")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
