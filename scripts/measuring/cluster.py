@@ -47,6 +47,11 @@ def ProcessorSeconds(pids):
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def StolenSeconds():
+    """For how long the host has kept this virtual machine's processors waiting, on average."""
+    return int(pathlib.Path("/proc/stat").read_text().split()[8]) / os.sysconf("SC_CLK_TCK") / os.cpu_count()
+
+
 def Config(nodes, shards):
     lines = [f'nodes {{ id: {i} address: "127.0.0.1:{7100 + i}" zone: "zone-{i}" }}' for i in range(1, nodes + 1)]
     return "\n".join([f'cluster_name: "measured" shards: {shards} replicas: {min(nodes, 3)}', *lines, ""])

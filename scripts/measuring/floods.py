@@ -1,11 +1,12 @@
 """What one client sees of others who take all they can."""
 
 import contextlib
+import signal
 import socket
 import threading
 import time
 
-from .cluster import Cluster
+from .cluster import BIN, WARM_S, Cluster, Running, StolenSeconds
 
 
 @contextlib.contextmanager
@@ -32,17 +33,30 @@ def Strangers(count, slow_handshakes):
         yield {}
 
 
+@contextlib.contextmanager
+def Frozen(cluster, who, *load):
+    """A client with 30 connections that stands still in the middle of its load: frames half sent, answers not read."""
+    with Running([BIN / "ringfort-bench", *load, who, "--prefix=flood/", "--value_bytes=8000000", "--keys=8", "--clients=10",
+                  "--outstanding=40", "--seconds=30m"], env=cluster.env) as process:
+        time.sleep(WARM_S)
+        process.send_signal(signal.SIGSTOP)
+        time.sleep(WARM_S)  # Until the nodes have done what had arrived whole.
+        yield {}
+
+
 def Puts(*words):
-    return lambda cluster, who: cluster.Under(["put", "--prefix=flood/", who, *words])
+    return lambda cluster, who: cluster.Under(["put", "--prefix=flood/", "--warmup=1ms", who, *words])
 
 
 LARGE = Puts("--value_bytes=1000000", "--outstanding=8", "--keys=200")
-# Name: the nodes' flags, and the flood.
+# Name: the nodes' flags, and the flood. One at a fixed rate comes every 2 ms, or its generator would fill the machine by itself.
 FLOODS = {
     "5,000 idle strangers": ("", lambda *_: Strangers(5000, False)),
     "1,000 slow handshakes": ("", lambda *_: Strangers(1000, True)),
-    "puts at 10 x a limit of 300/s": ("--client_requests_per_s=300", Puts("--rate=9000")),
-    "puts at 10 x a limit of 1,000/s": ("--client_requests_per_s=1000", Puts("--rate=30000")),
+    "half-sent frames": ("", lambda *given: Frozen(*given, "put")),
+    "answers that are not read": ("", lambda *given: Frozen(*given, "get")),
+    "puts at 10 x a limit of 300/s": ("--client_requests_per_s=300", Puts("--rate=9000", "--burst=18")),
+    "puts at 10 x a limit of 1,000/s": ("--client_requests_per_s=1000", Puts("--rate=30000", "--burst=60")),
     "1 MB puts, limit 2 MiB/s": ("--client_mb_per_s=2", LARGE),
     "1 MB puts, no limit": ("", LARGE),
     "small puts, no limit": ("", Puts()),
@@ -60,6 +74,9 @@ def Flood(name, programs, rounds, seconds):
             time.sleep(1)  # Until the nodes have worked off what came before.
             alone = cluster.Bench(*gets)["p99_us"]
             with flood(cluster, greedy) as own:
+                stolen, began = StolenSeconds(), time.monotonic()
                 beside = cluster.Bench(*gets)
+                stolen = 100 * (StolenSeconds() - stolen) / (time.monotonic() - began)
             yield {"alone_p99_ms": alone / 1000, "beside_p99_ms": beside["p99_us"] / 1000, "ratio": beside["p99_us"] / alone,
-                   "errors": sum(beside["errors"].values()), "flood_per_second": own.get("ops_per_second", 0)}
+                   "errors": sum(beside["errors"].values()), "flood_per_second": own.get("ops_per_second", 0),
+                   "stolen_per_cent": stolen}  # From 1 on, the p99 may be the host's.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/thread_start.h"
 #include "tools/cli/interrupt.h"
 
 namespace ringfort::bench {
@@ -115,9 +116,11 @@ class Lane {
   };
 
   void Pace() {
+    StartThread("pacer");  // Its wait for a processor counts as the store's latency.
     const Clock::time_point start = Clock::now();
     for (std::uint64_t i = 0;; ++i) {
-      const std::chrono::duration<double> offset(static_cast<double>(i) / rate_);
+      const std::uint64_t first = i - i % options_.burst;
+      const std::chrono::duration<double> offset(static_cast<double>(first) / rate_);
       const auto begin = start + std::chrono::duration_cast<Clock::duration>(offset);
       std::this_thread::sleep_until(begin);
       {

@@ -31,6 +31,8 @@ struct LoadOptions {
   /// for less whenever the cluster is slow, and so leaves out the worst: G. Tene, "How NOT to
   /// Measure Latency", 2013.)
   double rate = 0;
+  /// With a rate: so many are due together. To wake up for each costs more than to send it.
+  std::uint64_t burst = 1;
   /// Connections; the outstanding requests are spread over them.
   std::size_t clients = 1;
   std::uint64_t keys = 0;

@@ -49,6 +49,7 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   options.grouped = line.command() == "ycsb" || line.command() == "scan";
   options.key_bytes = line.Number("key_bytes");
   if (line.Has("rate")) options.rate = static_cast<double>(line.Number("rate"));
+  options.burst = line.Number("burst");
   options.outstanding = line.Number("outstanding");
   options.clients = line.Number("clients");
   options.keys = line.Number("keys");

@@ -73,6 +73,7 @@ std::vector<Flag> LoadFlags() {
       {.name = "interval",
        .kind = FlagKind::kDuration,
        .help = "figures for each interval too; else at the end, which Ctrl-C brings about early"},
+      Number("burst", "1", "with --rate: so many requests begin together", 1, 100'000),
       {.name = "rate",
        .kind = FlagKind::kNumber,
        .help =
