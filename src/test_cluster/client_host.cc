@@ -47,6 +47,8 @@ DisturbedEngine::~DisturbedEngine() {
 }
 
 void DisturbedEngine::Start(std::unique_ptr<client::Call> call) {
+  // For other callers, seconds may have passed while this one's thread waited for a processor.
+  call->deadline = std::max(call->deadline, loop_->Now() + call->timeout);
   World::Faults& faults = world_->faults();
   if (IsOnData(call->request)) {
     if (faults.delay > Duration(0)) Delay(call.get(), std::exchange(faults.delay, Duration(0)));

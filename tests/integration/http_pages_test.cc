@@ -170,10 +170,13 @@ TEST(Traces, GoToTheCollector) {
         R"("name":"read from memory")"}) {
     EXPECT_TRUE(Eventually(seconds(10), [&] { return has(text); })) << text;
   }
-  // Each put waits for a disk.
+  // A small put may take less than a millisecond.
+  ASSERT_TRUE(client.Put("a", std::string(2 << 20, 'v'), {.timeout = seconds(20)}).ok());
   std::string logs;
-  for (std::uint32_t node = 1; node <= 3; ++node) logs += cluster.Output(node);
-  EXPECT_NE(logs.find("a write took "), std::string::npos) << logs;
+  EXPECT_TRUE(Eventually(seconds(10), [&] {
+    logs = cluster.Output(1) + cluster.Output(2) + cluster.Output(3);
+    return logs.find("a write took ") != std::string::npos;
+  })) << logs;
 }
 
 TEST_F(HttpPages, CountWhatClientsDo) {

@@ -14,11 +14,15 @@ import unittest
 sys.path[:0] = [sys.argv[1] + "/scripts", *sys.argv[2:]]
 from measuring.cluster import BIN, Cluster, Output, Until  # noqa: E402
 
+SANITIZED = not sys.argv[2:]  # The interpreter could not load that library.
+
 
 class ToolsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(shards=4, secure=True))
+        # Under a sanitizer one value of 8 MiB takes a loop longer than the usual timeout.
+        flags = "--lease_ms=1000 --election_timeout_ms=10000" if SANITIZED else ""
+        cls.cluster = cls.enterClassContext(Cluster(shards=4, secure=True, flags=flags))
 
     def Ctl(self, *words):
         return Output([BIN / "ringfortctl", *words], env=self.cluster.env).strip()
@@ -52,7 +56,7 @@ class ToolsTest(unittest.TestCase):
             run.send_signal(signal.SIGINT)
             self.assertIn("interrupted after line 1", run.stderr.read())
 
-    @unittest.skipUnless(sys.argv[2:], "the interpreter has no sanitizer")
+    @unittest.skipIf(SANITIZED, "the interpreter has no sanitizer")
     def test_python_renews_a_minted_token(self):
         ringfort = importlib.import_module("ringfort")
         certs = self.cluster.certs
