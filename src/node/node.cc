@@ -187,12 +187,15 @@ void Node::Handle(std::vector<Incoming> batch) {
   const LoopSet& loops = replicas_.loops();
   std::vector<std::shared_ptr<ForShards>> by_loop(loops.size());
   MapHolder::Map known;
+  std::chrono::system_clock::time_point time_of_day;
   for (Incoming& incoming : batch) {
     const proto::Request& request = incoming.request;
     if (incoming.who != nullptr) {
-      if (known == nullptr) known = map();
-      const Status status =
-          CheckRights(AccessOf(known), *incoming.who, request, services_.wall->Now());
+      if (known == nullptr) {
+        known = map();
+        time_of_day = services_.wall->Now();
+      }
+      const Status status = CheckRights(AccessOf(known), *incoming.who, request, time_of_day);
       if (!status.ok()) {
         denials_.Note(status, now);
         incoming.reply(wire::ErrorResponse(status));

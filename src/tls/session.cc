@@ -57,6 +57,8 @@ Session::Session(const Credentials& credentials, Side side) : ssl_(credentials.N
   RF_CHECK(memory != nullptr);
   BIO_set_data(memory, &memory_);
   SSL_set_bio(ssl_.get(), memory, memory);  // Whose it is now.
+  // Who dials has few connections: its 34 KiB of buffers need not be made anew for each record.
+  if (side == Side::kDials) SSL_clear_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS);
   side == Side::kDials ? SSL_set_connect_state(ssl_.get()) : SSL_set_accept_state(ssl_.get());
 }
 
@@ -106,7 +108,9 @@ void Session::Write(std::string_view plain) {
 }
 
 void Session::TakeOutgoing(std::string* bytes) {
-  *bytes = std::exchange(memory_.out, {});
+  bytes->swap(memory_.out);
+  memory_.out.clear();
+  if (memory_.out.capacity() > kKeptBytes) std::string().swap(memory_.out);
 }
 
 }  // namespace ringfort::tls
