@@ -35,6 +35,10 @@ constexpr int kWholeFrameParts = 3;
 /// once for each step of a request.
 constexpr std::size_t kPieceBytes = std::size_t{64} << 10;
 
+/// Who has dialed writes so many turns later. What has arrived on its other connections leads to
+/// more by then, and a turn costs far less than a segment (decision 0033).
+constexpr int kGatherTurns = 2;
+
 /// With which each TLS connection begins (RFC 8446, section 5.1), and no frame.
 constexpr char kTlsHandshake = 22;
 
@@ -50,6 +54,12 @@ struct BufferList {
 
 CloseReason ByOwner(Status why) {
   return {CloseReason::Kind::kOwner, std::move(why)};
+}
+
+void FlushAfter(int turns, const std::shared_ptr<Connection>& connection) {
+  if (turns == 0) return connection->Flush();
+  asio::post(connection->loop()->context(),
+             [turns, connection] { FlushAfter(turns - 1, connection); });
 }
 
 }  // namespace
@@ -437,7 +447,10 @@ void Connection::WakeWriter() {
   writer_awake_ = true;
   // Posted with the lock held: once the outbox is shut, nobody touches the loop through this any
   // more.
-  asio::post(loop_->context(), [self = shared_from_this()] { self->StartWrite(); });
+  asio::post(loop_->context(), [self = shared_from_this()] {
+    const bool dialed = self->io_ != nullptr && self->io_->dialer;
+    FlushAfter(dialed ? kGatherTurns : 0, self);
+  });
 }
 
 void Connection::StartWrite() {
