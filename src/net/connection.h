@@ -65,8 +65,9 @@ inline bool FailsAtHandshake(const CloseReason& reason) {
 /// Belongs to one loop; begins there by Adopt() or Dial() and calls its handler there. Send(),
 /// Close() and SayGoodbye() are thread-safe, the rest is for the loop.
 ///
-/// What is sent in one turn of the loop leaves in one system call at the end of the turn; while a
-/// write is under way, all that is sent meanwhile makes the next one.
+/// What is sent in one turn of the loop leaves in one system call at the end of the turn, or two
+/// turns later where this side has dialed; while a write is under way, all that is sent meanwhile
+/// makes the next one.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   /// On the connection's loop.
