@@ -32,16 +32,17 @@ void Engine::OnAnswer(Call* call, Result<proto::Response> answer) {
 void Engine::NoteSpeed(const Call& call, const proto::Response& answer) {
   if (call.charged == 0) return;
   Node* node = call.asked;
+  const MonotonicTime now = loop_.Now();
   if (answer.has_error() &&
       answer.error().code() == static_cast<std::uint32_t>(Code::kOverloaded)) {
-    return node->window.Congested(call.asked_at, loop_.Now());
+    return node->window.Congested(call.asked_at, now);
   }
   if (!call.is_write && !call.is_change) {
     constexpr std::size_t kShare = 8;
     node->answer_bytes = (node->answer_bytes * (kShare - 1) + answer.ByteSizeLong()) / kShare;
-    node->latency.Add(loop_.Now() - call.asked_at);
+    node->latency.Add(now - call.asked_at);
   }
-  node->window.Quick(call.charged, call.asked_at, loop_.Now());
+  node->window.Quick(call.charged, call.asked_at, now);
 }
 
 void Engine::OnNoAnswer(Call* call, const Status& why) {

@@ -225,7 +225,8 @@ void Engine::Send(Call* call, Node* node) {
 Duration Engine::AttemptTimeout(const Call& call) const {
   const Backoff& patience = call.target == Call::Target::kMetaPrimary ? tuning_.meta_attempt_timeout
                                                                       : tuning_.attempt_timeout;
-  return patience.Whole(call.unanswered_attempts) + call.asked->window.Allowance();
+  return patience.Whole(call.unanswered_attempts) +
+         call.asked->window.Allowance(call.charged, call.unanswered_attempts);
 }
 
 void Engine::OnAttemptTimeout(Call* call) {

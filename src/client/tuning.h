@@ -44,7 +44,7 @@ struct WindowTuning {
   std::size_t large_bytes = std::size_t{128} << 10;
   Duration large_delay_max = std::chrono::milliseconds(15);
   double large_bytes_per_second = 100 << 20;
-  /// A node that works takes and answers so much in any case.
+  /// A node that works takes and answers so much, until it is seen to be slower.
   double bytes_per_second_least = 4 << 20;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <utility>
 
 namespace ringfort::client {
@@ -14,6 +15,9 @@ constexpr double kRequestsStep = 32;
 constexpr double kBytesStep = 256 << 10;
 /// How long the shortest time to an answer is believed, at least; at most twice that.
 constexpr Duration kBelieved = std::chrono::seconds(30);
+/// Of a large request: how its time grows with a try that got no answer, and in all.
+constexpr double kPatienceStep = 4;
+constexpr double kPatienceMax = 64;
 
 }  // namespace
 
@@ -40,6 +44,7 @@ void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now) 
   const Duration took = now - sent_at;
   latency_ = took;
   NoteRoundTrip(took, now);
+  if (bytes >= tuning_->large_bytes) patience_ = std::max(1.0, 2 * (took / TransferTime()));
   if (IsSlow(took)) return Congested(sent_at, now);
   if (IsSlowForItsSize(bytes, took)) return Shrink(sent_at, now, /*requests_too=*/false);
   if (!used_up_) return;
@@ -88,9 +93,16 @@ void Window::Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too)
   bytes_peak_ = bytes_;
 }
 
-Duration Window::Allowance() const {
-  const auto transfer =
-      std::chrono::duration<double>(static_cast<double>(bytes_) / tuning_->bytes_per_second_least);
+std::chrono::duration<double> Window::TransferTime() const {
+  return std::chrono::duration<double>(static_cast<double>(bytes_) /
+                                       tuning_->bytes_per_second_least);
+}
+
+Duration Window::Allowance(std::size_t bytes, std::uint32_t unanswered) const {
+  auto transfer = TransferTime();
+  if (bytes >= tuning_->large_bytes) {
+    transfer *= std::min(patience_ * std::pow(kPatienceStep, unanswered), kPatienceMax);
+  }
   Duration allowance = std::chrono::duration_cast<Duration>(transfer);
   if (RoundTrip() != Duration::max()) allowance += RoundTrip();
   return allowance;

@@ -49,7 +49,7 @@ struct Progress {
   bool unanswered = false;
   /// Older entries are being read from disk for it.
   bool fetching = false;
-  /// kReplicate: what is on its way, by last index of each request.
+  /// What was sent in kReplicate and is on its way, by last index of each request.
   struct Inflight {
     LogIndex last;
     std::size_t bytes;
@@ -152,6 +152,13 @@ struct Progress {
     next = match + 1;
     probing = false;
     ForgetInflights();
+  }
+  /// What was sent may only be slow, so the probe asks for its end: only a
+  /// refusal has it sent again.
+  void ProbeBehindInflights() {
+    state = State::kProbe;
+    probing = false;
+    unanswered = true;
   }
 };
 

@@ -124,10 +124,16 @@ void Raft::OnConnected(MonotonicTime now, ReplicaId member) {
   progress->connected = true;
   progress->ForgetConfirmation();
   if (progress->state == Progress::State::kQuarantined) return;
-  if (progress->state == Progress::State::kReplicate) progress->BecomeProbe();
+  leading_.replicate_wanted = true;
+  // Little is sent again at once. Of much, the follower is asked first: perhaps only the link of
+  // heartbeats is new, which is dialed anew to whoever is slow.
+  constexpr std::size_t kSentAgainBytesMax = std::size_t{64} << 10;
+  if (progress->inflight_bytes > kSentAgainBytesMax) return progress->ProbeBehindInflights();
+  if (progress->state == Progress::State::kReplicate || !progress->inflights.empty()) {
+    progress->BecomeProbe();
+  }
   progress->probing = false;
   progress->unanswered = false;
-  leading_.replicate_wanted = true;
 }
 
 void Raft::OnProcessDown(ReplicaId member) {
@@ -220,6 +226,7 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
     progress->Quarantined();
     return;
   }
+  progress->ForgetInflights();
   const LogIndex agreed =
       log_.LastAtOrBelow(std::min(reply.match, reply.refused_index), reply.hint_term);
   progress->next =
@@ -266,6 +273,9 @@ void Raft::RetryReplication(MonotonicTime now) {
     const bool overdue =
         progress.asked_at == kNever || now - progress.asked_at >= options_.retry_after;
     if (progress.wants_snapshot && progress.MayOrderSnapshot(now)) leading_.replicate_wanted = true;
+    // What can no longer be sent again is not waited for.
+    const bool is_cut = !progress.inflights.empty() && progress.match < log_.base().index;
+    if (overdue && is_cut) progress.BecomeProbe();
     // Its entries are cut, and it is not told yet: what it was asked for before was another
     // snapshot.
     const bool lacks_entries =
@@ -281,10 +291,7 @@ void Raft::RetryReplication(MonotonicTime now) {
         progress.unanswered = true;
       }
     } else if (!progress.inflights.empty()) {
-      if (overdue) {
-        progress.BecomeProbe();
-        progress.unanswered = true;
-      }
+      if (overdue) progress.ProbeBehindInflights();
     } else if (progress.commit_sent < commit_ || (overdue && progress.commit_known < commit_)) {
       SendAppend(now, follower, progress, {});
     }

@@ -81,6 +81,18 @@ TEST_F(WindowTest, WhatIsOnItsWayIsAllowedTime) {
   EXPECT_EQ(window_.Allowance(), 2s);
 }
 
+TEST_F(WindowTest, OnlyLargeRequestsGetMoreTimeAndOnlyWhileTheWayIsSlow) {
+  constexpr std::size_t kLarge = std::size_t{8} << 20;
+  Round(100, 0s);
+  Round(kLarge, 8s);
+  window_.Sent(kLarge);
+  EXPECT_EQ(window_.Allowance(kLarge), 16s);
+  EXPECT_EQ(window_.Allowance(kLarge, 1000), 128s);
+  EXPECT_EQ(window_.Allowance(100, 1000), 2s);
+  window_.Quick(kLarge, now_, now_ + 100ms);
+  EXPECT_EQ(window_.Allowance(kLarge), 2s);
+}
+
 /// A node that takes one request after the other.
 class BusyNode : public ClientFixture {
  protected:
@@ -117,6 +129,15 @@ TEST_F(BusyNode, LargeValuesAreSentOnce) {
   }
   for (const auto& put : puts) EXPECT_TRUE(Wait(put).ok()) << Wait(put).status().ToString();
   EXPECT_EQ(cluster_.CountArrivals(IsWrite), 12u);
+}
+
+TEST_F(BusyNode, LargeValuesGetThroughASlowWay) {
+  ServeOneByOne(1 << 20, 0us);
+  const std::string value(std::size_t{8} << 20, 'x');
+  ASSERT_TRUE(Wait(Put("k", value, {.timeout = 60s})).ok());
+  const std::size_t to_learn = cluster_.CountArrivals(IsWrite);
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(Wait(Put("k", value, {.timeout = 60s})).ok());
+  EXPECT_EQ(cluster_.CountArrivals(IsWrite), to_learn + 3);
 }
 
 TEST_F(BusyNode, ACallThatDoesNotWantToWaitIsRefusedAtOnce) {

@@ -189,6 +189,30 @@ TEST(PrimaryOfThree, AppliesOnlyWhatItHasSyncedItself) {
   EXPECT_EQ(answer->calls, 1);
 }
 
+// Its heartbeats' link is dialed anew for as long as a follower is slow.
+TEST(SlowFollower, GetsALargeEntryAgainOnlyIfItLacksIt) {
+  LoneReplica primary;
+  primary.Lead();
+  const LogIndex before = primary.replica().raft().log().last_index();
+  primary.Ask(WriteRequest(1, 1, {Put("a", std::string(100'000, 'v'))}));
+  const auto entries_sent = [&primary] {
+    primary.Settle();
+    std::size_t count = 0;
+    for (const auto& append : primary.Take<raft::AppendRequest>()) count += append.entries.size();
+    return count;
+  };
+  ASSERT_GT(entries_sent(), 0U);
+  primary.replica().OnNodeConnected(NodeId(2), primary.Now());
+  EXPECT_EQ(entries_sent(), 0U);
+
+  raft::AppendReply refusal;
+  refusal.refused_index = before + 1;
+  refusal.match = refusal.last_index = before;
+  refusal.hint_term = primary.replica().raft().term();
+  primary.Hear(2, refusal.hint_term, refusal);
+  EXPECT_EQ(entries_sent(), 1U);
+}
+
 TEST(OnlyMember, AppliesWhatTheInheritedWaitHeldBack) {
   // Elected within its own bound; when that ends, nobody else says anything.
   LoneReplica only({.voters = 1});
