@@ -178,8 +178,8 @@ class ShardLoop final : public replica::Host {
   [[nodiscard]] storage::DiskRoom OwnRoom() const override {
     return services_.room_of(services_.self);
   }
-  [[nodiscard]] replica::TimeOfDay ReadTimeOfDay() const override {
-    return services_.time_of_day(Now());
+  [[nodiscard]] replica::TimeOfDay ReadTimeOfDay(MonotonicTime now) const override {
+    return services_.time_of_day(now);
   }
   [[nodiscard]] bool IsPlacedOn(ShardId shard, NodeId node) const override {
     return services_.is_placed_on(shard, node);

@@ -60,8 +60,8 @@ class Neighbours {
   [[nodiscard]] virtual storage::DiskRoom RoomOf(NodeId node) const = 0;
   /// The room on this node's own disk.
   [[nodiscard]] virtual storage::DiskRoom OwnRoom() const = 0;
-  /// What the nodes' clocks show now.
-  [[nodiscard]] virtual TimeOfDay ReadTimeOfDay() const = 0;
+  /// What the nodes' clocks showed at `now`, a reading of Now().
+  [[nodiscard]] virtual TimeOfDay ReadTimeOfDay(MonotonicTime now) const = 0;
   /// Sends a message that is no Raft message. Best effort.
   virtual bool Send(NodeId to, const proto::PeerMessage& message) = 0;
   virtual void SendToAll(const proto::PeerMessage& message) = 0;

@@ -180,7 +180,7 @@ storage::DiskRoom Replica::Room() const {
 
 void Replica::StampTime(MonotonicTime now, wire::Command* command) {
   command->level = features::kExpiry;
-  command->shard_time = clock_.Read(now, host_->ReadTimeOfDay());
+  command->shard_time = clock_.Read(now, host_->ReadTimeOfDay(now));
 }
 
 wire::Command Replica::StampedCommand(MonotonicTime now) {
@@ -349,7 +349,7 @@ void Replica::FinishReads(MonotonicTime now) {
 
 ReadTime Replica::TimeOf(const Request& read, MonotonicTime now) {
   if (read.by_log_time) return {shard_time_, shard_time_};
-  return {shard_time_, clock_.Read(now, host_->ReadTimeOfDay())};
+  return {shard_time_, clock_.Read(now, host_->ReadTimeOfDay(now))};
 }
 
 // [expiry.read]: another may lead next, whose clock is behind. What has expired in an answer must

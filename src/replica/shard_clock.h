@@ -20,6 +20,7 @@ struct TimeOfDay {
 /// shows. One thread.
 class ShardClock {
  public:
+  /// `day` is as of `now`. A later one would put this clock ahead for good.
   ShardTime Read(MonotonicTime now, const TimeOfDay& day) {
     const bool is_first = time_ == ShardTime();
     GoOn(now);

@@ -177,6 +177,21 @@ TEST_F(PrimaryOfEntriesThatEnd, MovesTheShardsTimeBeforeItCallsAnEntryGone) {
   EXPECT_FALSE(again->response.got().entries(0).found());
 }
 
+TEST_F(PrimaryOfEntriesThatEnd, APauseWithinATurnCountsOnce) {
+  AskPut("a", 1000);
+  Lease();
+  const MonotonicTime turn_began = world_.Now();
+  world_.Move(milliseconds(100));
+  world_.time_of_day.time = ShardTime(kSecondUs + 100'000);
+  Request get{
+      .body = GetRequest("a"), .reply = [](const proto::Response&) {}, .deadline = kForever};
+  ASSERT_TRUE(world_.replica().TryGet(&get, turn_began));
+  const auto got = world_.Ask(GetRequest("a"));
+  world_.Settle();
+  ASSERT_EQ(got->calls, 1);
+  EXPECT_NEAR(static_cast<double>(got->response.got().entries(0).ttl_ms()), 900, 2);
+}
+
 TEST_F(PrimaryOfEntriesThatEnd, AClockThatNobodyAgreesWithDoesNotEndThem) {
   AskPut("a", 60'000);
   Lease();

@@ -150,7 +150,10 @@ class LoneReplica final : public Host {
   [[nodiscard]] FeatureLevel feature_level() const override { return level; }
   std::uint64_t DrawSecret() override { return secrets_.Next(); }
   [[nodiscard]] storage::DiskRoom OwnRoom() const override { return RoomOf(own_node_); }
-  [[nodiscard]] TimeOfDay ReadTimeOfDay() const override { return time_of_day; }
+  [[nodiscard]] TimeOfDay ReadTimeOfDay(MonotonicTime now) const override {
+    const auto ago = std::chrono::duration_cast<std::chrono::microseconds>(now_ - now);
+    return {time_of_day.time - static_cast<std::uint64_t>(ago.count()), time_of_day.agreed};
+  }
   bool Send(NodeId to, const proto::PeerMessage& message) override {
     told.emplace_back(to, message);
     return true;
