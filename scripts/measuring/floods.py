@@ -58,6 +58,7 @@ FLOODS = {
     "puts at 10 x a limit of 300/s": ("--client_requests_per_s=300", Puts("--rate=9000", "--burst=18")),
     "puts at 10 x a limit of 1,000/s": ("--client_requests_per_s=1000", Puts("--rate=30000", "--burst=60")),
     "1 MB puts, limit 2 MiB/s": ("--client_mb_per_s=2", LARGE),
+    "1 MB puts, limit 8 MiB/s": ("--client_mb_per_s=8", LARGE),
     "1 MB puts, no limit": ("", LARGE),
     "small puts, no limit": ("", Puts()),
 }

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/pieces.h"
+
 namespace ringfort {
 
 /// An immutable byte string that is shared instead of copied: one log entry is at the same time on
@@ -17,7 +19,7 @@ class SharedBytes {
   SharedBytes() = default;
   /// Copies them.
   explicit SharedBytes(std::string_view bytes)
-      : SharedBytes(Filled(bytes.size(), [bytes](char* to) { bytes.copy(to, bytes.size()); })) {}
+      : SharedBytes(Filled(bytes.size(), [bytes](char* to) { CopyInPieces(bytes, to); })) {}
   /// `fill(char*)` writes all `size` bytes.
   template <typename Fill>
   static SharedBytes Filled(std::size_t size, const Fill& fill) {

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/pieces.h"
 #include "net/connection_group.h"
 #include "net/dialer.h"
 #include "net/event_loop.h"
@@ -31,9 +32,6 @@ constexpr Duration kLookPause = std::chrono::milliseconds(50);
 
 /// A whole frame may take so many times as long as one of its bytes.
 constexpr int kWholeFrameParts = 3;
-/// What is read, encrypted or written at a time. The other connections of the loop wait for it,
-/// once for each step of a request.
-constexpr std::size_t kPieceBytes = std::size_t{64} << 10;
 
 /// Who has dialed writes so many turns later. What has arrived on its other connections leads to
 /// more by then, and a turn costs far less than a segment (decision 0033).
@@ -288,6 +286,7 @@ asio::awaitable<void> Connection::ReadLoop() {
     while (bytes == 0 && !error) {
       const auto buffer = asio::buffer(room.data(), std::min(room.size(), kPieceBytes));
       std::tie(error, bytes) = co_await io_->socket.async_read_some(buffer, kAwait);
+      if (bytes == kPieceBytes) YieldProcessor();
       if (error || io_->tls == nullptr) break;
       io_->tls->Receive(room.first(bytes));
       // The room may be far less than a record. An end is met again by the next read.
@@ -509,7 +508,10 @@ void Connection::Write() {
       [this, written = std::size_t{0}](ErrorCode error, std::size_t n) mutable -> std::size_t {
         if (error) return 0;
         // Called once more before the first byte: that is no progress.
-        if (n != std::exchange(written, n)) written_at_ = loop_->Now();
+        if (n != std::exchange(written, n)) {
+          written_at_ = loop_->Now();
+          YieldProcessor();
+        }
         return 2 * kPieceBytes;  // An encrypted piece is a little longer.
       },
       [self = shared_from_this()](ErrorCode error, std::size_t n) { self->OnWritten(error, n); });
@@ -529,7 +531,10 @@ void Connection::OnWritten(ErrorCode error, std::size_t bytes) {
     LetGo();
     return;
   }
-  if (io_->tls != nullptr && io_->socket.is_open() && EncryptNext()) return Write();
+  if (io_->tls != nullptr && io_->socket.is_open() && EncryptNext()) {
+    YieldProcessor();
+    return Write();
+  }
   {
     const std::lock_guard lock(mutex_);
     outbox_.MarkWritten();

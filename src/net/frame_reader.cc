@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/pieces.h"
+
 namespace ringfort::net {
 namespace {
 
@@ -38,7 +40,7 @@ std::span<char> FrameReader::Room() {
 bool FrameReader::Reallocate(std::size_t bytes) {
   if (!memory_.Cover(bytes - buffer_bytes_)) return false;
   auto larger = std::make_unique_for_overwrite<char[]>(bytes);
-  if (end_ > begin_) std::memcpy(larger.get(), buffer_.get() + begin_, end_ - begin_);
+  CopyInPieces({buffer_.get() + begin_, end_ - begin_}, larger.get());
   buffer_ = std::move(larger);
   capacity_ = bytes;
   end_ -= begin_;

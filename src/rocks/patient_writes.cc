@@ -6,6 +6,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/pieces.h"
+
 namespace ringfort::rocks {
 namespace {
 
@@ -32,7 +34,14 @@ class PatientWrites::File final : public rocksdb::FSWritableFileOwnerWrapper {
                                      const rocksdb::IOOptions& options,
                                      rocksdb::IODebugContext* context) override {
     const rocksdb::IOStatus status = writes_->Write(path_, data.size(), [&] {
-      return target()->PositionedAppend(data, offset, options, context);
+      rocksdb::IOStatus written;
+      std::uint64_t at = offset;
+      ForEachPiece(data.ToStringView(), [&](std::string_view piece) {
+        written = target()->PositionedAppend(piece, at, options, context);
+        at += piece.size();
+        return written.ok();
+      });
+      return written;
     });
     if (status.ok()) end_ = offset + data.size();
     return status;

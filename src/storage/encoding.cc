@@ -2,6 +2,7 @@
 #include "storage/encoding.h"
 
 #include "base/bytes.h"
+#include "base/pieces.h"
 #include "features/features.h"
 
 namespace ringfort::storage {
@@ -108,7 +109,7 @@ std::string EncodeValue(LogIndex version, std::string_view user, ShardTime expir
   AppendLittle(&raw, version.value());
   raw.push_back(expires ? kExpires : '\0');
   if (expires) AppendLittle(&raw, expires_at.value());
-  raw.append(user);
+  AppendInPieces(user, &raw);
   return raw;
 }
 

@@ -8,12 +8,15 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <limits>
 #include <system_error>
 #include <utility>
+
+#include "base/pieces.h"
 
 namespace ringfort::wal {
 namespace {
@@ -111,11 +114,13 @@ Status File::ReadAt(std::uint64_t offset, char* out, std::size_t count) const {
 
 Status File::WriteAt(std::uint64_t offset, std::string_view bytes) {
   while (!bytes.empty()) {
-    const ssize_t put = disk_->Pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    const std::size_t piece = std::min(bytes.size(), kPieceBytes);
+    const ssize_t put = disk_->Pwrite(fd_, bytes.data(), piece, static_cast<off_t>(offset));
     if (put < 0 && errno == EINTR) continue;
     if (put < 0) return IoError("write", path_, errno);
     offset += static_cast<std::uint64_t>(put);
     bytes.remove_prefix(static_cast<std::size_t>(put));
+    if (!bytes.empty()) YieldProcessor();
   }
   return Status::Ok();
 }

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/pieces.h"
 #include "features/features.h"
 #include "raft/members.h"
 
@@ -148,7 +149,7 @@ void AppendRecord(const Record& record, std::uint64_t seed, std::string* out) {
   StoreLittle(header + 24, record.index.value());
   StoreLittle(header + 32, static_cast<std::uint32_t>(record.payload.size()));
   out->append(header, sizeof(header));
-  out->append(record.payload);
+  AppendInPieces(record.payload, out);
   const std::string_view checked = std::string_view(*out).substr(start + 8);
   StoreLittle(out->data() + start, Hash64(checked, seed));
   out->resize(start + record.stored_bytes());

@@ -10,6 +10,7 @@
 
 #include "base/byte_rope.h"
 #include "base/bytes.h"
+#include "base/pieces.h"
 
 namespace ringfort::wire {
 
@@ -65,7 +66,7 @@ class MemorySink {
       : begin_(begin), next_(begin), rope_(rope) {}
 
   void Varint(std::uint64_t value) { next_ += protozero::add_varint_to_buffer(next_, value); }
-  void Append(std::string_view bytes) { next_ += bytes.copy(next_, bytes.size()); }
+  void Append(std::string_view bytes) { next_ = CopyInPieces(bytes, next_); }
   void Append(const SharedBytes& bytes) {
     if (bytes.size() < kSharedBytesMin) return Append(bytes.view());
     rope_->end()->append(begin_, next_);
