@@ -50,6 +50,18 @@ int VerifyChain(int good, X509_STORE_CTX* /*chain*/) {
   return good;
 }
 
+/// Where the certificate's file has no intermediate authorities, takes them from the trusted ones.
+/// OpenSSL would do that in each handshake, and send the root, which the other side has.
+void CompleteChain(SSL_CTX* context) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context, &chain);
+  if (chain != nullptr) return;
+  // Whether it is good is for the other side to say.
+  SSL_CTX_build_cert_chain(context,
+                           SSL_BUILD_CHAIN_FLAG_NO_ROOT | SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
+  static_cast<void>(LastError());
+}
+
 /// Files that are exchanged one by one are gone for a moment; and a node with the certificate of
 /// another would reach nobody.
 bool StaysItself(const std::optional<auth::Identity>& old,
@@ -76,7 +88,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
   // A connection lives long: to take up an old session would save little, and outlive a revocation.
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, VerifyChain);
 
   const std::string ca = dir + "/" + kCaFile;
@@ -116,6 +128,7 @@ Status Credentials::LoadOwn(const std::string& dir) {
       SSL_CTX_check_private_key(context) != 1) {
     return Unusable(key, LastError());
   }
+  CompleteChain(context);
   const X509* const own = SSL_CTX_get0_certificate(context);
   Result<auth::Identity> identity = IdentityOf(own);
   if (!identity.ok()) return Unusable(certificate, identity.status().message());
