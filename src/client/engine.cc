@@ -51,8 +51,10 @@ void Engine::FindCluster(const std::vector<std::string>& seeds, MonotonicTime de
   call->done = [this, done = std::move(done)](const Result<proto::Response>& answer) {
     if (answer.ok()) return done({});
     const Code code = answer.status().code();
-    // The same for all nodes: who asks has to do something about it.
-    if (code == Code::kCancelled || code == Code::kUnauthenticated) return done(answer.status());
+    // The addresses are not the cause.
+    if (code == Code::kCancelled || code == Code::kUnauthenticated || code == Code::kOverloaded) {
+      return done(answer.status());
+    }
     std::string each;
     for (const Node* seed : seeds_) {
       each += (each.empty() ? "" : "; ") + (seed->last_error.ok()

@@ -19,7 +19,10 @@ struct RateLimits {
   std::uint64_t bytes_per_second = 0;
   /// At a time.
   std::uint32_t scans = 0;
+  /// At a time. Those that come at one moment on different loops may all get in.
+  std::uint32_t connections = 0;
 
+  /// Whether requests are limited.
   [[nodiscard]] bool any() const {
     return requests_per_second != 0 || bytes_per_second != 0 || scans != 0;
   }

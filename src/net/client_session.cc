@@ -137,10 +137,7 @@ class ClientSession final : public Connection::Handler,
 };
 
 void ClientSession::OnFrames(std::span<const wire::Frame> frames) {
-  if (allowance_ != nullptr) {
-    const auto& is_operator = shared_->hooks.is_operator;
-    has_limits_ = who_ == nullptr || !is_operator || !is_operator(*who_);
-  }
+  if (allowance_ != nullptr) has_limits_ = shared_->HasLimits(who_.get());
   waiting_ = frames;
   read_at_ = connection_->loop()->Now();
   if (!TakeWaiting()) connection_->Pause();

@@ -29,6 +29,11 @@ std::pair<std::shared_ptr<Place>, std::size_t> Places::Group::FirstOfMost() cons
   return {*first, most->second};
 }
 
+std::size_t Places::Group::CountOf(std::uint64_t from) const {
+  const auto found = count_of.find(from);
+  return found == count_of.end() ? 0 : found->second;
+}
+
 void Places::Move(const std::shared_ptr<Place>& place, Place::Kind kind) {
   // It may be the list's own.
   const std::shared_ptr<Place> kept = place;  // NOLINT(performance-unnecessary-copy-initialization)
@@ -106,13 +111,17 @@ void Places::TakeFromMost(Place::Kind kind, std::uint64_t from, Leaving* leaving
   const Group& group = GroupOf(kind);
   if (group.places.empty()) return;
   const auto [first, count] = group.FirstOfMost();
-  const auto own = group.count_of.find(from);
-  if (count > 1 + (own == group.count_of.end() ? 0 : own->second)) Take(first, leaving);
+  if (count > 1 + group.CountOf(from)) Take(first, leaving);
 }
 
 void Places::Take(const std::shared_ptr<Place>& place, Leaving* leaving) {
   Move(place, Place::Kind::kNone);
   if (auto connection = place->connection_.lock()) leaving->push_back(std::move(connection));
+}
+
+std::size_t Places::CountOf(std::uint64_t from) {
+  const std::lock_guard lock(mutex_);
+  return clients_.CountOf(from) + operators_.CountOf(from);
 }
 
 void Places::Leave(const std::shared_ptr<Place>& place) {

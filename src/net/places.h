@@ -76,6 +76,8 @@ class Places {
   /// what counts as one client.
   Place::Kind MakeClient(const std::shared_ptr<Place>& place, std::uint64_t from,
                          MonotonicTime now);
+  /// How many places the client has.
+  [[nodiscard]] std::size_t CountOf(std::uint64_t from);
   /// It is a peer, or has ended. Again: nothing.
   void Leave(const std::shared_ptr<Place>& place);
 
@@ -88,6 +90,7 @@ class Places {
     std::unordered_map<std::uint64_t, std::size_t> count_of;
 
     [[nodiscard]] std::size_t size() const { return places.size(); }
+    [[nodiscard]] std::size_t CountOf(std::uint64_t from) const;
     /// The first of whoever has the most; how many those are.
     [[nodiscard]] std::pair<std::shared_ptr<Place>, std::size_t> FirstOfMost() const;
   };

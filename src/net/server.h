@@ -158,6 +158,11 @@ struct ListenerShared {
         places(options.places),
         allowances(options.rate_limits) {}
 
+  /// Operators have none. `who` is null where nobody has to say who he is.
+  [[nodiscard]] bool HasLimits(const auth::Identity* who) const {
+    return who == nullptr || !hooks.is_operator || !hooks.is_operator(*who);
+  }
+
   const ListenerOptions options;
   const ListenerHooks hooks;
   ByteBudget client_memory;

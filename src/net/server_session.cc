@@ -187,6 +187,15 @@ void Unidentified::WelcomeClient(const LocalIdentity& local,
                                  std::shared_ptr<const auth::Identity> who) {
   const std::uint64_t from =
       who == nullptr ? NetworkNumber(connection_->remote()) : auth::NumberOf(*who);
+  const std::uint32_t most = shared_->options.rate_limits.connections;
+  if (most > 0 && shared_->places.CountOf(from) >= most && shared_->HasLimits(who.get())) {
+    Count(&shared_->counters.closed_too_many);
+    Status limited(Code::kOverloaded,
+                   "this client has as many connections to the node as it may, " +
+                       std::to_string(most) +
+                       " (share one client between threads, or raise --client_connections)");
+    return connection_->SayGoodbye(limited.set_retry_after(NoPlace().retry_after()));
+  }
   const Place::Kind kind = shared_->places.MakeClient(place_, from, connection_->loop()->Now());
   if (connection_ == nullptr) return;  // Its own place was needed, or it was closed meanwhile.
   if (kind == Place::Kind::kNone) {

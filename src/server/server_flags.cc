@@ -124,6 +124,7 @@ DEFINE_uint64(
     "where it is. Operators have no limit; 0: nobody has");
 DEFINE_uint64(client_mb_per_s, 0, "the same for the bytes of its requests and answers, in MiB");
 DEFINE_uint32(client_scans, 0, "so many scans each client may have under way here; 0: no limit");
+DEFINE_uint32(client_connections, 0, "so many connections each client may have here; 0: no limit");
 DEFINE_uint32(nodes_on_machine, 1, "how many nodes share the memory that --memory_mb=0 stands for");
 DEFINE_uint32(cache_mb, 0, "block cache for all shards, in MiB; 0: two fifths of --memory_mb");
 DEFINE_uint32(write_buffer_mb, 0,
@@ -189,6 +190,7 @@ const std::vector<const char*>& OwnFlags() {
                                               "client_requests_per_s",
                                               "client_mb_per_s",
                                               "client_scans",
+                                              "client_connections",
                                               "nodes_on_machine",
                                               "cache_mb",
                                               "write_buffer_mb",
@@ -522,7 +524,7 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   flags.election_timeout = std::chrono::milliseconds(FLAGS_election_timeout_ms);
   flags.stop_timeout = std::chrono::seconds(FLAGS_stop_timeout_s);
   flags.client_limits = {FLAGS_client_requests_per_s, FLAGS_client_mb_per_s << 20,
-                         FLAGS_client_scans};
+                         FLAGS_client_scans, FLAGS_client_connections};
   flags.memory = *memory;
   flags.background_bytes_per_second = std::uint64_t{FLAGS_background_mb_per_s} << 20;
   flags.disk_reserve_bytes = std::uint64_t{FLAGS_disk_reserve_mb} << 20;
