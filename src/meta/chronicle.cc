@@ -12,8 +12,8 @@ constexpr std::size_t kLinesMax = 20;
 constexpr Duration kStallMin = std::chrono::seconds(1);
 /// Whoever tries again and again is told of less and less often, up to the second: else his lines
 /// would push all others out of the list.
-constexpr Duration kDenialsPause = std::chrono::minutes(1);
-constexpr Duration kDenialsPauseMost = std::chrono::hours(1);
+constexpr Duration kAuditPause = std::chrono::minutes(1);
+constexpr Duration kAuditPauseMost = std::chrono::hours(1);
 /// Two nodes that have run for less may still be dialing each other.
 constexpr Duration kDialMax = std::chrono::seconds(5);
 
@@ -43,11 +43,12 @@ void Chronicle::LookAtNode(const ring::NodeInfo& node, const Reports& reports, M
   const auto known = nodes_.find(node.id);
   if (known == nodes_.end()) {
     if (alive) {
-      // What was refused before, another primary has told.
+      // What clients did before, another primary has told.
       nodes_[node.id] = {.alive = true,
                          .life = news->identity.life(),
                          .heard_at = news->heard_at,
-                         .denied = news->denied};
+                         .denied = {news->denied},
+                         .tokens = {news->tokens}};
     } else if (now - since > kDeadAfter) {
       nodes_[node.id] = {.alive = false, .heard_at = since};
       if (!node.lost) lines_.push_back(Name(node.id) + " does not answer");
@@ -72,24 +73,29 @@ void Chronicle::LookAtNode(const ring::NodeInfo& node, const Reports& reports, M
   before.life = news->identity.life();
   before.heard_at = news->heard_at;
   LookAtDisk(node.id, news->log_stalled, &before);
-  if (restarted) before.denied = 0;
-  LookAtDenials(*news, now, &before);
+  if (restarted) before.denied.total = before.tokens.total = 0;
+  LookAtClients(*news, now, &before);
 }
 
-void Chronicle::LookAtDenials(const LastNodeReport& news, MonotonicTime now, Node* node) {
-  if (news.denied <= node->denied) return;
-  const bool was_told = node->denied_told_at != kNever;
-  const Duration since = was_told ? now - node->denied_told_at : Duration::max();
-  if (since < node->denied_pause) return;
-  const std::uint64_t count = news.denied - node->denied;
-  lines_.push_back(Name(news.identity.node) + " refused " + std::to_string(count) +
-                   (count == 1 ? " request" : " requests") +
-                   " for want of a right: " + news.denied_last);
-  node->denied = news.denied;
-  node->denied_told_at = now;
-  const bool goes_on = since < 2 * kDenialsPauseMost;
-  node->denied_pause =
-      goes_on ? std::min(2 * node->denied_pause, kDenialsPauseMost) : kDenialsPause;
+std::uint64_t Chronicle::Told::TakeNews(std::uint64_t counted, MonotonicTime now) {
+  const Duration since = at == kNever ? Duration::max() : now - at;
+  if (counted <= total || since < pause) return 0;
+  at = now;
+  const bool goes_on = since < 2 * kAuditPauseMost;
+  pause = goes_on ? std::min(2 * pause, kAuditPauseMost) : kAuditPause;
+  return counted - std::exchange(total, counted);
+}
+
+void Chronicle::LookAtClients(const LastNodeReport& news, MonotonicTime now, Node* node) {
+  if (const std::uint64_t count = node->denied.TakeNews(news.denied, now); count > 0) {
+    lines_.push_back(Name(news.identity.node) + " refused " + std::to_string(count) +
+                     (count == 1 ? " request" : " requests") +
+                     " for want of a right: " + news.denied_last);
+  }
+  if (const std::uint64_t count = node->tokens.TakeNews(news.tokens, now); count > 0) {
+    lines_.push_back(Name(news.identity.node) + " took " + std::to_string(count) +
+                     (count == 1 ? " token: " : " tokens, among them: ") + news.tokens_last);
+  }
 }
 
 void Chronicle::LookAtDisk(NodeId id, Duration stalled, Node* node) {

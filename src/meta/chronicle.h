@@ -25,24 +25,31 @@ class Chronicle {
                                 MonotonicTime since, MonotonicTime now);
 
  private:
+  /// Of something that a node counts.
+  struct Told {
+    std::uint64_t total = 0;
+    MonotonicTime at = kNever;
+    /// How long the next ones wait to be told.
+    Duration pause{0};
+
+    /// How many are to be told now that the node has counted `counted`.
+    std::uint64_t TakeNews(std::uint64_t counted, MonotonicTime now);
+  };
   struct Node {
     bool alive = true;
     env::Life life = {};
     MonotonicTime heard_at = kNever;
     /// How long its log has waited for the disk, in this stall.
     Duration stalled{0};
-    /// As many refused requests are told, since then.
-    std::uint64_t denied = 0;
-    MonotonicTime denied_told_at = kNever;
-    /// How long the next ones wait to be told.
-    Duration denied_pause{0};
+    Told denied = {};
+    Told tokens = {};
   };
   using Pair = std::pair<NodeId, NodeId>;
 
   void LookAtNode(const ring::NodeInfo& node, const Reports& reports, MonotonicTime since,
                   MonotonicTime now);
   void LookAtDisk(NodeId id, Duration stalled, Node* node);
-  void LookAtDenials(const LastNodeReport& news, MonotonicTime now, Node* node);
+  void LookAtClients(const LastNodeReport& news, MonotonicTime now, Node* node);
   void LookAtLinks(const ring::ClusterMap& map, const Reports& reports, MonotonicTime now);
   void LookAtPrimaries(const ring::ClusterMap& map, const Reports& reports);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "features/features.h"
 #include "wire/raft_codec.h"
 
@@ -72,7 +73,9 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   for (const std::uint32_t peer : report.unheard_peers()) node.unheard_peers.insert(NodeId(peer));
   node.log_stalled = std::chrono::milliseconds(report.log_stalled_ms());
   node.denied = report.denied();
-  node.denied_last = report.denied_last().substr(0, kReasonMax);
+  node.denied_last = OneLine(report.denied_last(), kReasonMax);
+  node.tokens = report.tokens();
+  node.tokens_last = OneLine(report.tokens_last(), kReasonMax);
   node.clock_ahead_ms =
       static_cast<std::int64_t>(report.clock_unix_ms()) - static_cast<std::int64_t>(unix_ms);
   // The first release says nothing of it.

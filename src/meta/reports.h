@@ -46,6 +46,9 @@ struct LastNodeReport {
   /// Clients' requests that it has refused since it started, and why the last one.
   std::uint64_t denied = 0;
   std::string denied_last;
+  /// The same of tokens that it has taken.
+  std::uint64_t tokens = 0;
+  std::string tokens_last;
   /// Its wall clock less the one here, when the report came.
   std::int64_t clock_ahead_ms = 0;
   /// HOST:PORT, where it says that it is; empty: nothing, or where the map has it.

@@ -226,8 +226,8 @@ std::optional<CloseReason> ClientSession::TakeHello(const wire::Frame& frame) {
 
 void ClientSession::TellOfToken() const {
   if (who_ == nullptr || who_->issuer.empty() || !shared_->hooks.on_token) return;
-  shared_->hooks.on_token(connection_->remote() + " shows a token for " + auth::UriOf(*who_) +
-                          ", minted with the key '" + who_->issuer + "'");
+  shared_->hooks.on_token(auth::UriOf(*who_) + ", minted with the key '" + who_->issuer +
+                          "', shown by " + connection_->remote());
 }
 
 void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {

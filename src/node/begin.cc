@@ -52,6 +52,7 @@ void Node::MakeParts(const proto::BootstrapRecord& record) {
       .disk = &disk_,
       .refusals = &refusals_,
       .denials = &denials_,
+      .tokens = &tokens_,
       .record = [this]() -> const proto::BootstrapRecord& { return identity_.get().record(); }});
   recovery_ = std::make_unique<ShardRecovery>(&services_, self_, &identity_, &map_, &replicas_,
                                               liveness_.get(), &refusals_, random_.Fork());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "auth/access.h"
 #include "base/check.h"
 #include "features/features.h"
 #include "ring/placement.h"
@@ -21,6 +22,9 @@ proto::BootstrapRecord MakeRecord(const ring::ClusterConfig& config,
   record.set_cluster_name(config.cluster_name);
   record.set_replicas(config.replicas);
   record.set_feature_level(level.value());
+  if (level >= features::kAccess) {
+    for (const std::string& name : config.operators) record.add_operators(name);
+  }
   record.set_longest_promise_ms(static_cast<std::uint32_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(longest_promise).count()));
   for (const ring::NodeInfo& info : map.nodes) {
@@ -70,6 +74,13 @@ Result<ring::ClusterMap> MapOf(const proto::BootstrapRecord& record) {
   };
   for (const proto::RecordShard& shard : record.shards()) map.placement.push_back(nodes_of(shard));
   map.meta = nodes_of(record.meta());
+  if (record.operators_size() > ring::kFirstOperatorsMax) {
+    return Status(Code::kCorruption, "it names more operators than a config can");
+  }
+  for (const std::string& name : record.operators()) {
+    const Status granted = auth::Add(name, {.role = auth::Role::kOperator}, &map.access);
+    if (!granted.ok()) return granted;
+  }
   if (Status status = ring::CheckMap(map); !status.ok()) return status;
   return map;
 }

@@ -19,6 +19,11 @@ const LedShardsPtr& Nobody() {
   return nobody;
 }
 
+template <typename Unit>
+std::uint32_t CountOf(Duration duration) {
+  return static_cast<std::uint32_t>(std::chrono::duration_cast<Unit>(duration).count());
+}
+
 LedShards Decode(const google::protobuf::RepeatedPtrField<proto::LedShard>& leads) {
   LedShards led;
   led.reserve(static_cast<std::size_t>(leads.size()));
@@ -194,12 +199,27 @@ void Liveness::SendAll() {
   }
 }
 
+// [liveness.held-ack]. Two intervals and a round trip then pass until a lease is renewed.
+bool Liveness::CanWaitFor(const Peer& peer) const {
+  const Duration round_trip(peer.round_trip_ns);
+  return round_trip > Duration(0) && 3 * (options_.interval + round_trip) < options_.lease &&
+         std::ranges::all_of(services_.loops, &ShardLoop::is_idle);
+}
+
+void Liveness::SendHeldAck(Peer* peer) {
+  std::optional<proto::PeerMessage> message = std::exchange(peer->held_ack, std::nullopt);
+  if (!message) return;
+  message->mutable_heartbeat_ack()->set_held_us(
+      CountOf<std::chrono::microseconds>(services_.control->Now() - peer->held_at));
+  services_.transport->Send(peer->node, env::Lane::kLiveness, message->SerializeAsString());
+}
+
 void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
+  SendHeldAck(peer);
   proto::PeerMessage message;
   proto::Heartbeat* heartbeat = message.mutable_heartbeat();
   heartbeat->set_sequence(++peer->sequence);
-  heartbeat->set_promise_ms(static_cast<std::uint32_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(options_.lease).count()));
+  heartbeat->set_promise_ms(CountOf<std::chrono::milliseconds>(options_.lease));
   heartbeat->set_disk_room(static_cast<std::uint32_t>(services_.own_room()));
   heartbeat->set_list_version(peer->version);
   heartbeat->set_shutting_down(shutting_down_);
@@ -211,6 +231,8 @@ void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
       led->set_shard(shard.value());
       led->set_term(term.value());
     }
+  } else if (CanWaitFor(*peer)) {
+    heartbeat->set_hold_max_ms(CountOf<std::chrono::milliseconds>(options_.interval));
   }
   // The lease counts from here: before the message can leave.
   peer->sent.push_back({peer->sequence, services_.control->Now(), peer->list});
@@ -234,7 +256,9 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
   const Sent sent = std::move(peer->sent.front());
   peer->sent.pop_front();
   constexpr std::int64_t kWeight = 8;
-  const std::int64_t took = peer->acknowledged_at_ns - sent.at.time_since_epoch().count();
+  const Duration held = std::chrono::microseconds(ack.held_us());
+  const std::int64_t took =
+      std::max(AcknowledgedAt(from.node) - sent.at - held, Duration(0)).count();
   const std::int64_t before = peer->round_trip_ns;
   peer->round_trip_ns = before == 0 ? took : before + (took - before) / kWeight;
   if (ack.needs_list()) {
@@ -285,6 +309,7 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   const std::int64_t until = (now + promise).time_since_epoch().count();
   if (until > peer->promised_until_ns.load()) peer->promised_until_ns.store(until);
 
+  peer->held_ack.reset();  // The new one says more.
   proto::PeerMessage message;
   proto::HeartbeatAck* ack = message.mutable_heartbeat_ack();
   ack->set_sequence(heartbeat.sequence());
@@ -311,7 +336,12 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
     name->set_term(named->back().second.value());
     name->set_replica(hosted.value());
   }
-  services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
+  if (named->empty() && options_.interval <= std::chrono::milliseconds(heartbeat.hold_max_ms())) {
+    peer->held_ack = std::move(message);
+    peer->held_at = now;
+  } else {
+    services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
+  }
   LedShardsPtr not_followed = named->empty() ? Nobody() : std::move(named);
   OnLoops([node = from.node, list = peer->their_list, not_followed](ShardLoop& loop) {
     loop.OnHeartbeat(node, list, not_followed);
@@ -348,6 +378,7 @@ void Liveness::OnConnected(const env::PeerIdentity& identity) {
   peer->connected = true;
   peer->acknowledged_version = 0;
   peer->sent.clear();
+  peer->held_ack.reset();  // Another directory may count the same boots and sequences.
   peer->unanswered_beats = 0;
   OnLoops([node = identity.node](ShardLoop& loop) { loop.OnNodeConnected(node); });
   SendSoon();

@@ -123,6 +123,9 @@ class Liveness {
     BootNumber their_boot;
     std::uint64_t their_version = 0;
     List their_list = std::make_shared<LedShards>();
+    /// The answer to its newest heartbeat, while it waits for ours, and since when.
+    std::optional<proto::PeerMessage> held_ack;
+    MonotonicTime held_at = kNever;
 
     // What it knows of what we lead.
     std::uint64_t version = 1;
@@ -149,6 +152,9 @@ class Liveness {
   void SendSoon();
   void SendAll();
   void SendTo(Peer* peer, std::uint64_t wall_us);
+  /// Whether the leases here can do with acknowledgements that come an interval later.
+  [[nodiscard]] bool CanWaitFor(const Peer& peer) const;
+  void SendHeldAck(Peer* peer);
   void RebuildLists(MonotonicTime now);
   [[nodiscard]] std::vector<bool> HangingLoops(MonotonicTime now) const;
   [[nodiscard]] bool DiskStalled() const {

@@ -148,6 +148,8 @@ void MetaContact::Complete(proto::NodeReport* report) const {
   report->set_log_stalled_ms(static_cast<std::uint32_t>(stalled.count()));
   report->set_denied(node_.denials->total());
   report->set_denied_last(node_.denials->last());
+  report->set_tokens(node_.tokens->total());
+  report->set_tokens_last(node_.tokens->last());
   report->set_shutting_down(shutting_down_);
   for (const ShardId shard : node_.replicas->voids().shards()) {
     report->add_void_shards(shard.value());

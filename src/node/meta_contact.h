@@ -10,7 +10,7 @@
 #include "base/ids.h"
 #include "env/transport.h"
 #include "meta/meta_primary.h"
-#include "node/denials.h"
+#include "node/audit.h"
 #include "node/liveness.h"
 #include "node/map_link.h"
 #include "node/own_disk.h"
@@ -37,7 +37,8 @@ class MetaContact {
     const Liveness* liveness;
     const OwnDisk* disk;
     Refusals* refusals;
-    const Denials* denials;
+    const Audit* denials;
+    const Audit* tokens;
     /// How the cluster began.
     std::function<const proto::BootstrapRecord&()> record;
   };

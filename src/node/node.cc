@@ -50,7 +50,8 @@ Node::Node(NodeOptions options, ring::ClusterConfig config, proto::Identity iden
       started_at_(Now()),
       random_(SeededBy(self_)),
       refusals_(services_.log_line),
-      denials_(services_.log_line),
+      denials_("refused a client's request", /*lines_per_second=*/1, services_.log_line),
+      tokens_("took a token", /*lines_per_second=*/20, services_.log_line),
       waiting_for_(services_.log_line),
       identity_(std::move(identity), services_.identity, services_.loops.front(), services_.pool,
                 services_.on_fatal),
@@ -197,7 +198,7 @@ void Node::Handle(std::vector<Incoming> batch) {
       }
       const Status status = CheckRights(AccessOf(known), *incoming.who, request, time_of_day);
       if (!status.ok()) {
-        denials_.Note(status, now);
+        denials_.Note(status.message(), now);
         incoming.reply(wire::ErrorResponse(status));
         continue;
       }

@@ -25,8 +25,8 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "env/transport.h"
+#include "node/audit.h"
 #include "node/bootstrap.h"
-#include "node/denials.h"
 #include "node/graceful_shutdown.h"
 #include "node/identity_keeper.h"
 #include "node/liveness.h"
@@ -101,7 +101,9 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   [[nodiscard]] Status Check(const auth::Identity& who, auth::Right right) const;
   /// Somebody was refused before he came here: for the cluster's events. `why` names him, and holds
   /// no text of his own. Any thread.
-  void NoteDenial(const Status& why) { denials_.Note(why, Now()); }
+  void NoteDenial(const Status& why) { denials_.Note(why.message(), Now()); }
+  /// The same of a token that was taken: for whom it is, and who minted it.
+  void NoteToken(const std::string& what) { tokens_.Note(what, Now()); }
   /// Client requests, in a batch as they came. Any thread.
   void Handle(std::vector<Incoming> batch);
 
@@ -188,7 +190,8 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
 
   // All but what is atomic is of the control loop.
   Refusals refusals_;
-  Denials denials_;
+  Audit denials_;
+  Audit tokens_;
   OwnDisk disk_;
   WaitingFor waiting_for_;
   IdentityKeeper identity_;

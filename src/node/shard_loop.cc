@@ -81,7 +81,7 @@ void ShardLoop::Tick() {
 
 void ShardLoop::EndIdleness() {
   if (idle_timer_ == 0) return;
-  services_.loop->Cancel(std::exchange(idle_timer_, 0));
+  services_.loop->Cancel(idle_timer_.exchange(0));
   const MonotonicTime ticked_at{Duration(turned_at_ns_.load(std::memory_order_relaxed))};
   services_.loop->RunAt(std::max(Now(), ticked_at + options_.tick), [this] { Tick(); });
 }

@@ -117,6 +117,8 @@ class ShardLoop final : public replica::Host {
   [[nodiscard]] env::Loop* loop() { return services_.loop; }
   /// Whether the loop has not turned for long. Thread-safe.
   [[nodiscard]] bool Hangs(MonotonicTime now) const;
+  /// Whether all its replicas are quiesced. Thread-safe.
+  [[nodiscard]] bool is_idle() const { return idle_timer_ != 0; }
 
   /// Begins to tick.
   void Start();
@@ -312,7 +314,7 @@ class ShardLoop final : public replica::Host {
   Batching batching_;
   bool store_posted_ = false;
   /// Of the next tick while no replica needs one; else 0.
-  env::TimerId idle_timer_ = 0;
+  std::atomic<env::TimerId> idle_timer_ = 0;
   bool pass_posted_ = false;
   bool stopped_ = false;
   std::atomic<std::int64_t> turned_at_ns_;

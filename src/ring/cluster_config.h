@@ -16,6 +16,7 @@ inline constexpr std::uint32_t kReplicasMax = 7;
 inline constexpr std::uint32_t kReplicasDefault = 3;
 inline constexpr std::uint32_t kMetaVotersMax = 5;
 inline constexpr std::uint32_t kWeightMax = 1000;
+inline constexpr int kFirstOperatorsMax = 64;
 
 /// Where a node is on its way into the cluster and out of it.
 enum class NodeState : std::uint8_t {
@@ -53,6 +54,8 @@ struct ClusterConfig {
   std::uint32_t shards = kShardsDefault;
   std::uint32_t replicas = kReplicasDefault;
   std::vector<NodeInfo> nodes;
+  /// Names (auth::IsName) that are granted to operate it.
+  std::vector<std::string> operators = {};
 
   bool operator==(const ClusterConfig&) const = default;
 };

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "auth/identity.h"
 #include "ring/node_address.h"
 
 namespace ringfort::server {
@@ -41,10 +42,13 @@ class Fields {
   /// The line of a field, or of the message where the file does not give it.
   [[nodiscard]] int LineOf(const char* name) const { return Find(name, -1).value_or(line_); }
 
+  /// Of an element of a list. One in brackets is noted once, for its first element.
+  [[nodiscard]] int LineOf(const char* name, int index) const {
+    return Find(name, index).value_or(Find(name, 0).value_or(line_));
+  }
+
   [[nodiscard]] Fields Nested(const char* name, int index, const Message& nested) const {
-    // A list in brackets is noted once, for its first element.
-    const int line = Find(name, index).value_or(Find(name, 0).value_or(line_));
-    return {nested, locations_->GetTreeForNested(Descriptor(name), index), line};
+    return {nested, locations_->GetTreeForNested(Descriptor(name), index), LineOf(name, index)};
   }
 
  private:
@@ -72,6 +76,7 @@ class Checker {
     CheckShards();
     CheckNodes();
     CheckReplicas();
+    CheckOperators();
     if (mistake_.has_value()) {
       return Status(Code::kInvalidArgument,
                     file_ + ":" + std::to_string(mistake_->line) + ": " + mistake_->text);
@@ -133,6 +138,19 @@ class Checker {
             given + " copies of each shard do not fit on " + std::to_string(nodes) +
                 (nodes == 1 ? " node" : " nodes"),
             "add nodes or lower it");
+    }
+  }
+
+  void CheckOperators() {
+    for (int i = 0; i < parsed_.operators_size(); ++i) {
+      const int line = fields_.LineOf("operators", i);
+      if (!auth::IsName(parsed_.operators(i))) {
+        Wrong(line, "operators", "is not 1 to 64 letters, digits, '-', '_' and '.'",
+              "give only the NAME of spiffe://CLUSTER/ROLE/NAME");
+      } else if (i == ring::kFirstOperatorsMax) {
+        Wrong(line, "operators", "are more than 64", "add the others by ringfortctl auth grant");
+      }
+      config_.operators.push_back(parsed_.operators(i));
     }
   }
 

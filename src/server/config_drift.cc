@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "auth/rights.h"
+
 namespace ringfort::server {
 
 Result<std::vector<std::string>> FindDrift(const std::string& file,
@@ -22,6 +24,12 @@ Result<std::vector<std::string>> FindDrift(const std::string& file,
   if (config.replicas != map.replicas) {
     says("replicas: " + std::to_string(config.replicas),
          "the cluster was made with " + std::to_string(map.replicas), "put that back");
+  }
+  for (const std::string& name : config.operators) {
+    const auth::Identity guest{.role = auth::Role::kGuest, .name = name};
+    if (auth::Check(map.access, guest, auth::Right::kOperate).ok()) continue;
+    says("operators: \"" + name + "\"", "the cluster is there already",
+         "ringfortctl auth grant changes it");
   }
   for (const ring::NodeInfo& node : config.nodes) {
     const std::string id = std::to_string(node.id.value());

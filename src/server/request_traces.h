@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/per_second.h"
 #include "env/loop.h"
 #include "replica/request_times.h"
 #include "ringfort/client.pb.h"
 #include "server/lanes.h"
-#include "server/per_second.h"
 #include "server/trace_exporter.h"
 
 namespace ringfort::server {

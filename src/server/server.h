@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/per_second.h"
 #include "net/blocking_pool.h"
 #include "net/clocks.h"
 #include "net/event_loop.h"
@@ -30,7 +31,6 @@
 #include "server/load_history.h"
 #include "server/loop_delay.h"
 #include "server/peer_finder.h"
-#include "server/per_second.h"
 #include "server/request_meter.h"
 #include "server/request_steps.h"
 #include "server/request_traces.h"
@@ -155,7 +155,6 @@ class Server final : private net::RequestHandler {
   std::unique_ptr<LoopDelay> loop_delay_;
   std::unique_ptr<net::Listener> listener_;
   PerSecond event_lines_;
-  PerSecond token_lines_;
   PerSecond slow_lines_;
 };
 

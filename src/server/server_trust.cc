@@ -8,7 +8,6 @@
 #include <fstream>
 #include <utility>
 
-#include "net/clocks.h"
 #include "net/listen.h"
 #include "server/server.h"
 
@@ -104,10 +103,7 @@ void Server::ReloadCredentials() {
 
 void Server::AddTrustHooks(net::ListenerHooks* hooks) {
   hooks->trust = trust_;
-  hooks->on_token = [this](const std::string& line) {
-    constexpr std::uint32_t kLinesPerSecond = 20;
-    if (token_lines_.Add(net::MonotonicNow()) <= kLinesPerSecond) LOG(INFO) << line;
-  };
+  hooks->on_token = [this](const std::string& what) { node_->NoteToken(what); };
   hooks->on_untrusted = [this](const std::string& remote) {
     node_->NoteDenial({Code::kUnauthenticated, remote + " did not prove who it is"});
   };

@@ -45,6 +45,7 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
   for (Sample& sample : LevelThree()) known.emplace(sample.name, std::move(sample));
   for (Sample& sample : LevelFour()) known.emplace(sample.name, std::move(sample));
   for (Sample& sample : LevelFive()) known.emplace(sample.name, std::move(sample));
+  for (Sample& sample : AddedToLevelFive()) known.emplace(sample.name, std::move(sample));
   int releases = 0;
   for (const auto& release : std::filesystem::directory_iterator(kGolden)) {
     if (!std::filesystem::exists(release.path() / "formats.txt")) continue;
@@ -56,7 +57,7 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
       EXPECT_TRUE(status.ok()) << release.path() << ": " << name << ": " << status.ToString();
     }
   }
-  EXPECT_EQ(releases, 6);
+  EXPECT_EQ(releases, 7);
 }
 
 TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {
@@ -70,6 +71,8 @@ TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {
   for (const Sample& sample : LevelFour()) EXPECT_EQ(sample.bytes, fifth.at(sample.name));
   const std::map<std::string, std::string> sixth = Read(kGolden / "0.6.0" / "formats.txt");
   for (const Sample& sample : LevelFive()) EXPECT_EQ(sample.bytes, sixth.at(sample.name));
+  const std::map<std::string, std::string> added = Read(kGolden / "0.6.1" / "formats.txt");
+  for (const Sample& sample : AddedToLevelFive()) EXPECT_EQ(sample.bytes, added.at(sample.name));
 }
 
 // Until the level is raised, nodes of the first release read what this one writes.

@@ -941,6 +941,21 @@ std::vector<Sample> LevelFive() {
   return samples;
 }
 
+std::vector<Sample> AddedToLevelFive() {
+  std::vector<Sample> samples;
+  proto::PeerMessage peer;
+  peer.mutable_heartbeat()->set_hold_max_ms(50);
+  Add(&samples, "peer/heartbeat/hold", peer);
+  peer.mutable_heartbeat_ack()->set_held_us(30'000);
+  Add(&samples, "peer/heartbeat_ack/hold", peer);
+  peer.mutable_node_report()->set_tokens(2);
+  peer.mutable_node_report()->set_tokens_last("cart");
+  Add(&samples, "peer/node_report/tokens", peer);
+  peer.mutable_bootstrap_record()->add_operators("admin");
+  Add(&samples, "peer/bootstrap_record/operators", peer);
+  return samples;
+}
+
 std::vector<Sample> LevelOne() {
   std::vector<Sample> samples;
   raft::Members members = RawMembers();

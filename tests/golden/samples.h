@@ -31,5 +31,7 @@ std::vector<Sample> LevelThree();
 std::vector<Sample> LevelFour();
 /// What level 5 adds.
 std::vector<Sample> LevelFive();
+/// What release 0.6.1 added without a new level.
+std::vector<Sample> AddedToLevelFive();
 
 }  // namespace ringfort::golden

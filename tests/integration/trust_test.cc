@@ -29,6 +29,13 @@ using testing::Field;
 using testing::Ge;
 using testing::HasSubstr;
 
+bool HasEvent(Client* client, const std::string& words) {
+  const auto happened = client->Events({.list = EventList::kCluster});
+  return happened.ok() && std::ranges::any_of(*happened, [&words](const EventView& event) {
+           return event.what.find(words) != std::string::npos;
+         });
+}
+
 class TrustTest : public testing::Test {
  protected:
   TrustTest() {
@@ -107,16 +114,49 @@ TEST_F(TrustTest, EverybodyMayDoWhatHisCertificateSays) {
   EXPECT_EQ(events->back().who, "carol") << "by the certificate, not by what the client says";
   EXPECT_TRUE(Eventually(seconds(10), [&] {
     static_cast<void>(bob.Put("key", "other"));
-    const auto happened = carol.Events({.list = EventList::kCluster});
-    return happened.ok() && std::ranges::any_of(*happened, [](const EventView& event) {
-             return event.what.find("for want of a right: ") != std::string::npos;
-           });
+    return HasEvent(&carol, "for want of a right: ");
   }));
 
   ClientOptions plain = OptionsOf("");
   plain.timeout = seconds(2);
   const Status refused = Client::Connect(plain).status();
   EXPECT_THAT(refused.ToString(), HasSubstr("come with TLS"));
+}
+
+TEST_F(TrustTest, TheConfigNamesTheFirstOperator) {
+  std::ofstream(cluster_.config_file(), std::ios::app) << "operators: \"ada\"\n";
+  StartWithTls();
+  Client ada = Connect(Make(auth::Role::kGuest, "ada"));
+  Client bob = Connect(Make(auth::Role::kGuest, "bob"));
+  EXPECT_TRUE(ada.ChangeAccess({.kind = AccessChange::Kind::kOnlyGranted}).ok());
+  EXPECT_EQ(bob.NodeStatus(1).status().code(), Code::kPermissionDenied);
+
+  std::ofstream(cluster_.config_file(), std::ios::app) << "operators: \"bob\"\n";
+  for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Kill(node);
+  StartWithTls();
+  EXPECT_TRUE(Eventually(seconds(20), [&] { return ada.Rebalance(RebalanceAction::kPause).ok(); }));
+  EXPECT_EQ(bob.Put("key", "value").status().code(), Code::kPermissionDenied);
+  EXPECT_THAT(cluster_.Output(1), HasSubstr("operators: \"bob\" does not count"));
+}
+
+TEST_F(TrustTest, AClientHasNoMoreConnectionsThanItMay) {
+  cluster_.AddFlags({"--client_connections=1"});
+  StartWithTls();
+  const std::string carol = Make(auth::Role::kOperator, "carol");
+  const std::string ada = Make(auth::Role::kMetrics, "ada");
+  std::vector<Client> clients;
+  for (const std::string& who : {carol, carol, Make(auth::Role::kMetrics, "bob"), ada}) {
+    clients.push_back(Connect(who));
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      EXPECT_TRUE(Eventually(seconds(10), [&] { return clients.back().NodeStatus(node).ok(); }))
+          << who;
+    }
+  }
+  ClientOptions again = OptionsOf(ada);
+  again.timeout = seconds(1);
+  EXPECT_THAT(Client::Connect(again).status().ToString(), HasSubstr("--client_connections"));
+  clients.pop_back();
+  Connect(ada);
 }
 
 // On every node, and on the connections that are open.
@@ -241,6 +281,9 @@ TEST_F(TrustTest, ATokenOpensOnlyItsOwnKeys) {
   })) << "the connection lives on, with another token";
   EXPECT_THAT(cluster_.Output(1) + cluster_.Output(2) + cluster_.Output(3),
               HasSubstr("readonly/user-7, minted with the key 'issuer'"));
+  Client auditor = Connect(Make(auth::Role::kOperator, "auditor"));
+  EXPECT_TRUE(Eventually(
+      seconds(10), [&] { return HasEvent(&auditor, "user-7, minted with the key 'issuer'"); }));
 }
 
 // Node by node: first each takes both, then each takes only who proves himself.

@@ -389,6 +389,49 @@ TEST_F(LivenessTest, TellsOfTheRoomOnItsDisksAndHearsOfTheirs) {
   EXPECT_EQ(liveness_->RoomOf(NodeId(2)), storage::DiskRoom::kEnough);
 }
 
+// [liveness.held-ack]
+TEST_F(LivenessTest, AnAnswerWithoutNewsTravelsWithTheNextHeartbeat) {
+  liveness_->Start();
+  cells_[0]->Publish(Term(4), NodeId(2));
+  Answer(Beat(1, 1, Leads{{0, 4}}));
+  proto::Heartbeat patient = Beat(2, 1);
+  patient.set_hold_max_ms(50);
+  loop_.Pass(20ms);
+  liveness_->OnHeartbeat(Peer(2), patient);
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeatAck), IsEmpty());
+  EXPECT_EQ(liveness_->PromisedUntil(NodeId(2)), loop_.Now() + 200ms);
+  loop_.Pass(30ms);
+  const auto acks = transport_.Take(Kind::kHeartbeatAck);
+  ASSERT_THAT(acks, SizeIs(1));
+  EXPECT_EQ(acks[0].message.heartbeat_ack().held_us(), 30'000U);
+
+  liveness_->OnHeartbeat(Peer(2), patient);
+  cells_[0]->Publish(Term(), NodeId());
+  EXPECT_THAT(Named(Answer(patient)), SizeIs(1)) << "news does not wait";
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeatAck), IsEmpty()) << "nor does older follow it";
+
+  cells_[0]->Publish(Term(4), NodeId(2));
+  liveness_->OnHeartbeat(Peer(2), patient);
+  liveness_->OnConnected(Peer(2));
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeatAck), IsEmpty());
+}
+
+TEST_F(LivenessTest, OnlyANearPeerMayHoldItsAnswer) {
+  liveness_->Start();
+  const proto::Heartbeat first = NextBeat(2);
+  EXPECT_EQ(first.hold_max_ms(), 0U);
+  loop_.Pass(30ms);
+  proto::HeartbeatAck ack = AckOf(first);
+  liveness_->OnAck(Peer(3), ack);
+  ack.set_held_us(29'000);
+  liveness_->OnAck(Peer(2), ack);
+  EXPECT_EQ(liveness_->RoundTripTo(NodeId(2)), 1ms);
+  EXPECT_EQ(NextBeat(2).hold_max_ms(), 50U);
+  EXPECT_EQ(NextBeat(3).hold_max_ms(), 0U);
+}
+
 TEST_F(LivenessTest, StoppedSaysNothing) {
   liveness_->Start();
   liveness_->Stop();

@@ -79,6 +79,14 @@ nodes: [{ id: 4294967295 address: "[::1]:65535" zone: "Rack_1.b" weight: 1000 },
             (ring::NodeInfo{NodeId(4294967295), "[::1]:65535", "Rack_1.b", 1000}));
 }
 
+TEST_F(ConfigTest, OperatorsAreNames) {
+  std::string text = kName + Node(1) + "operators: \"ada\"\n";
+  EXPECT_THAT(Load(text)->operators, testing::ElementsAre("ada"));
+  EXPECT_THAT(Mistake(text + "operators: \"a/b\"\n"), StartsWith("4: operators: is not 1 to 64"));
+  for (int i = 0; i < 64; ++i) text += "operators: \"n" + std::to_string(i) + "\"\n";
+  EXPECT_THAT(Mistake(text), StartsWith("67: operators: are more than 64"));
+}
+
 TEST_F(ConfigTest, MistakesOfTheTextGetTheirLineAndField) {
   const std::string good = kName + Node(1);
   EXPECT_THAT(Mistake(good + "replcas: 1\n"),

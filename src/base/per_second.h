@@ -7,7 +7,7 @@
 
 #include "base/time.h"
 
-namespace ringfort::server {
+namespace ringfort {
 
 /// Counts what happens within each second. Thread-safe; where a second begins it may be some off.
 class PerSecond {
@@ -24,4 +24,4 @@ class PerSecond {
   std::atomic<std::uint32_t> count_{0};
 };
 
-}  // namespace ringfort::server
+}  // namespace ringfort
