@@ -226,7 +226,7 @@ Duration Engine::AttemptTimeout(const Call& call) const {
   const Backoff& patience = call.target == Call::Target::kMetaPrimary ? tuning_.meta_attempt_timeout
                                                                       : tuning_.attempt_timeout;
   return patience.Whole(call.unanswered_attempts) +
-         call.asked->window.Allowance(call.charged, call.unanswered_attempts);
+         call.asked->window.AllowanceFor(call.charged, call.unanswered_attempts, call.asked_at);
 }
 
 void Engine::OnAttemptTimeout(Call* call) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cmath>
 #include <utility>
 
 namespace ringfort::client {
@@ -15,9 +14,6 @@ constexpr double kRequestsStep = 32;
 constexpr double kBytesStep = 256 << 10;
 /// How long the shortest time to an answer is believed, at least; at most twice that.
 constexpr Duration kBelieved = std::chrono::seconds(30);
-/// Of a large request: how its time grows with a try that got no answer, and in all.
-constexpr double kPatienceStep = 4;
-constexpr double kPatienceMax = 64;
 
 }  // namespace
 
@@ -43,8 +39,11 @@ void Window::Ended(std::size_t bytes) {
 void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now) {
   const Duration took = now - sent_at;
   latency_ = took;
+  if (bytes >= tuning_->large_bytes) {
+    large_latency_ = took;
+    large_answered_at_ = now;
+  }
   NoteRoundTrip(took, now);
-  if (bytes >= tuning_->large_bytes) patience_ = std::max(1.0, 2 * (took / TransferTime()));
   if (IsSlow(took)) return Congested(sent_at, now);
   if (IsSlowForItsSize(bytes, took)) return Shrink(sent_at, now, /*requests_too=*/false);
   if (!used_up_) return;
@@ -93,19 +92,20 @@ void Window::Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too)
   bytes_peak_ = bytes_;
 }
 
-std::chrono::duration<double> Window::TransferTime() const {
-  return std::chrono::duration<double>(static_cast<double>(bytes_) /
-                                       tuning_->bytes_per_second_least);
-}
-
-Duration Window::Allowance(std::size_t bytes, std::uint32_t unanswered) const {
-  auto transfer = TransferTime();
-  if (bytes >= tuning_->large_bytes) {
-    transfer *= std::min(patience_ * std::pow(kPatienceStep, unanswered), kPatienceMax);
-  }
+Duration Window::Allowance() const {
+  const auto transfer =
+      std::chrono::duration<double>(static_cast<double>(bytes_) / tuning_->bytes_per_second_least);
   Duration allowance = std::chrono::duration_cast<Duration>(transfer);
   if (RoundTrip() != Duration::max()) allowance += RoundTrip();
   return allowance;
+}
+
+Duration Window::AllowanceFor(std::size_t bytes, std::uint32_t unanswered,
+                              MonotonicTime sent_at) const {
+  if (bytes < tuning_->large_bytes) return Allowance();
+  const Duration grown =
+      Allowance() * (1 << (2 * std::min(unanswered, 3U)));  // 1, 4, 16, 64 times.
+  return large_answered_at_ < sent_at - kBelieved ? grown : std::max(grown, 2 * large_latency_);
 }
 
 }  // namespace ringfort::client

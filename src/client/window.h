@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -44,10 +43,12 @@ class Window {
     if (IsSlow(now - sent_at)) Congested(sent_at, now);
   }
 
-  /// How long the node may need for what is on its way to it, beside the usual. A large request,
-  /// of `bytes`, gets more where the last one was slow, and for each of its `unanswered` tries: a
-  /// copy of it would make a slow way slower.
-  [[nodiscard]] Duration Allowance(std::size_t bytes = 0, std::uint32_t unanswered = 0) const;
+  /// How long the node may need for what is on its way to it, beside the usual.
+  [[nodiscard]] Duration Allowance() const;
+  /// The same for a request of `bytes`. A large one gets more where the last one was slow, and for
+  /// each of its `unanswered` tries: a copy of it would make a slow way slower.
+  [[nodiscard]] Duration AllowanceFor(std::size_t bytes, std::uint32_t unanswered,
+                                      MonotonicTime sent_at) const;
 
   /// How long the last answer took.
   [[nodiscard]] Duration latency() const { return latency_; }
@@ -63,8 +64,6 @@ class Window {
   }
   /// The same of a large request, which others of its size have stood before.
   [[nodiscard]] bool IsSlowForItsSize(std::size_t bytes, Duration took) const;
-  /// Of all that is on its way, at WindowTuning::bytes_per_second_least.
-  [[nodiscard]] std::chrono::duration<double> TransferTime() const;
   void NoteRoundTrip(Duration took, MonotonicTime now);
   void Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too);
 
@@ -81,8 +80,9 @@ class Window {
   std::size_t bytes_peak_ = 0;
   bool used_up_ = false;
   Duration latency_{0};
-  /// How many times its time by WindowTuning::bytes_per_second_least a large request gets.
-  double patience_ = 1;
+  /// The same of the last large one, for half a minute after `large_answered_at_`.
+  Duration large_latency_{0};
+  MonotonicTime large_answered_at_ = kNever;
   /// The shortest time to an answer in this half minute and in the one before: what the way takes
   /// by itself.
   Duration shortest_now_ = Duration::max();

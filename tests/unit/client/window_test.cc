@@ -86,11 +86,12 @@ TEST_F(WindowTest, OnlyLargeRequestsGetMoreTimeAndOnlyWhileTheWayIsSlow) {
   Round(100, 0s);
   Round(kLarge, 8s);
   window_.Sent(kLarge);
-  EXPECT_EQ(window_.Allowance(kLarge), 16s);
-  EXPECT_EQ(window_.Allowance(kLarge, 1000), 128s);
-  EXPECT_EQ(window_.Allowance(100, 1000), 2s);
-  window_.Quick(kLarge, now_, now_ + 100ms);
-  EXPECT_EQ(window_.Allowance(kLarge), 2s);
+  EXPECT_EQ(window_.AllowanceFor(kLarge, 0, now_), 16s);
+  EXPECT_EQ(window_.AllowanceFor(kLarge, 0, now_ + 1min), 2s);
+  EXPECT_EQ(window_.AllowanceFor(kLarge, 1000, now_), 128s);
+  EXPECT_EQ(window_.AllowanceFor(100, 1000, now_), 2s);
+  window_.Quick(tuning_.large_bytes, now_, now_ + 300ms);
+  EXPECT_EQ(window_.AllowanceFor(kLarge, 0, now_), 2s) << "one slow sync delays no failover";
 }
 
 /// A node that takes one request after the other.
