@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/hash.h"
 #include "net/address.h"
 #include "net/asio.h"
 #include "net/client_session.h"
@@ -186,7 +187,7 @@ void Unidentified::TakeProof(const wire::Frame& frame) {
 void Unidentified::WelcomeClient(const LocalIdentity& local,
                                  std::shared_ptr<const auth::Identity> who) {
   const std::uint64_t from =
-      who == nullptr ? NetworkNumber(connection_->remote()) : auth::NumberOf(*who);
+      who == nullptr ? NetworkNumber(connection_->remote()) : Hash64(who->name);
   const std::uint32_t most = shared_->options.rate_limits.connections;
   if (most > 0 && shared_->places.CountOf(from) >= most && shared_->HasLimits(who.get())) {
     Count(&shared_->counters.closed_too_many);

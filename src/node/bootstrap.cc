@@ -252,6 +252,11 @@ void Bootstrap::OnRecord(const env::PeerIdentity& from, const proto::BootstrapRe
                   " shards for as long as it lives, not " + std::to_string(config_.shards) +
                   " as this node's config says (put it right there, or the next start is refused)");
   }
+  if (!std::ranges::is_permutation(record.operators(), config_.operators)) {
+    services_.log(
+        "the cluster was created with other operators than this node's config names (ringfortctl "
+        "auth shows and changes them)");
+  }
   if (!IsNamed(record, self_)) {
     services_.log("node " + std::to_string(self_.node.value()) +
                   " had another data directory before: this one begins without any replica, and is "
