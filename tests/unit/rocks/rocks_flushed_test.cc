@@ -150,7 +150,13 @@ class BeforeFlush : public testing::Test {
   void Apply(std::size_t bytes, bool may_wait) {
     const std::uint64_t index = ++handed_in_;
     const storage::Mutation put{.key = std::to_string(index), .value = std::string(bytes, 'x')};
-    ASSERT_TRUE(data_->Apply({put}, At(index), may_wait).ok());
+    Status applied = data_->Apply({put}, At(index), may_wait);
+    // The flush's thread may run before whoever began it has let the shard go.
+    for (int ms = 0; !may_wait && applied.code() == Code::kOverloaded && ms < 1000; ++ms) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      applied = data_->Apply({put}, At(index), may_wait);
+    }
+    ASSERT_TRUE(applied.ok()) << applied.ToString();
   }
   void ExpectNoneAhead() {
     const std::uint64_t flushed = data_->flushed_applied().value().index.value();
