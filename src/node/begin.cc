@@ -19,6 +19,7 @@ void Node::Begin(const proto::BootstrapRecord& record) {
     return services_.on_fatal(features::TooNew("cluster \"" + map->cluster_name + "\"",
                                                map->feature_level, map->feature_release));
   }
+  replicas_.TakeRecovery();
   replicas_.Begin(*map);
   map_.Begin(*std::move(map));
   MakeParts(record);

@@ -86,7 +86,8 @@ void Node::SetRoom(storage::DiskRoom room, std::uint64_t free_bytes, std::uint64
 
 void Node::Start() {
   OnControl([this] {
-    replicas_.TakeRecovery();
+    // The port is open before: peers may have created the cluster with this empty node by now.
+    if (liveness_ != nullptr) return;
     if (!identity_.get().has_record()) {
       std::vector<env::PeerAddress> peers;
       for (const ring::NodeInfo& node : config_.nodes) {

@@ -109,5 +109,23 @@ TEST_F(BeginTest, ACrashBeforeTheNoteIsMadeGood) {
   }
 }
 
+using EarlyPeers = LoneNodeTest;
+
+TEST_F(EarlyPeers, ARecordBeforeTheStartBeginsTheNodeOnce) {
+  proto::PeerMessage message;
+  *message.mutable_bootstrap_record() = identity_.stored.record();
+  identity_.stored.clear_record();
+  Make();
+  process_->node->OnMessage(Peer(2), env::Lane::kLiveness, message.SerializeAsString());
+  process_->loop.Pass(std::chrono::seconds(5));
+  const int replicas = OwnStatus().replicas_size();
+  ASSERT_GT(replicas, 0);
+  const std::size_t said = lines_.size();
+  process_->node->Start();
+  process_->loop.RunTasks();
+  EXPECT_EQ(lines_.size(), said) << lines_.back();
+  EXPECT_EQ(OwnStatus().replicas_size(), replicas);
+}
+
 }  // namespace
 }  // namespace ringfort::node

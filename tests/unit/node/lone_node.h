@@ -74,8 +74,9 @@ class LoneNodeTest : public testing::Test {
         .now = [this] { return process_->loop.Now(); }});
   }
 
-  /// The node's blocking work is done on its loop, in order; or in a pool that the test drives.
-  void Start(bool in_order = true) {
+  /// Makes the node, and does not start it. Its blocking work is done on its loop, in order; or in
+  /// a pool that the test drives.
+  void Make(bool in_order = true) {
     identity_.stored.set_boot(identity_.stored.boot() + 1);
     process_ = std::make_unique<Process>();
     NodeServices services;
@@ -93,6 +94,9 @@ class LoneNodeTest : public testing::Test {
     services.draw_secret = [this] { return random_.Next(); };
     services.counters = [] { return std::vector<std::pair<std::string, std::uint64_t>>(); };
     process_->node = std::make_unique<Node>(NodeOptions(), Config(), identity_.stored, services);
+  }
+  void Start(bool in_order = true) {
+    Make(in_order);
     process_->node->Start();
     process_->loop.RunTasks();
     if (!introduces_) return;
