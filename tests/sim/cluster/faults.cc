@@ -103,8 +103,11 @@ bool Faults::HasWholeWithout(const SimulatedNode& without, ShardId shard) const 
     return std::ranges::all_of(*nodes_, [&](const auto& other) {
       if (other->log().WrittenGeneration(shard) == storage::Generation()) return true;
       const auto members = other->log().WrittenMembers(shard, LogIndex(UINT64_MAX));
-      return raft::IsVoter(members.back(), state->self) &&
-             log.HasSynced(shard, other->log().WrittenBase(shard)->index);
+      const raft::LogBase& base = *other->log().WrittenBase(shard);
+      // An entry of another term there was never committed.
+      const raft::Entry* there = log.SyncedEntry(shard, base.index);
+      return raft::IsVoter(members.back(), state->self) && log.HasSynced(shard, base.index) &&
+             (there == nullptr || there->term == base.term);
     });
   });
 }

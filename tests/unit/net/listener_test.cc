@@ -468,13 +468,11 @@ TEST_F(ListenerTest, AClientThatDoesNotReadIsClosed) {
   Open(options);
   const auto client = Client();
   proto::Response response;
-  response.mutable_got()->add_entries()->set_value(std::string(1'000'000, 'v'));
-  // The kernel's buffers take some.
-  for (std::uint64_t id = 0; id < 20; ++id) {
-    client->WriteFrame(FrameType::kRequest, id, RequestOfShard(1));
-    const IncomingRequest held = *requests_.held.Next();
-    held.responder->Send(held.request_id, response);
-  }
+  // More than the kernel's buffers take, in one answer: of several, all but one might be refused.
+  response.mutable_got()->add_entries()->set_value(std::string(15'000'000, 'v'));
+  client->WriteFrame(FrameType::kRequest, 1, RequestOfShard(1));
+  const IncomingRequest held = *requests_.held.Next();
+  held.responder->Send(held.request_id, response);
   EXPECT_TRUE(Reaches(listener_->counters().closed_slow_reader, 1));
 }
 
