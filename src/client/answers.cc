@@ -50,20 +50,32 @@ void Engine::OnNoAnswer(Call* call, const Status& why) {
   if (why.effect() != Effect::kNotApplied) call->may_have_happened = true;
   call->last_error = why;
   switch (why.code()) {
-    case Code::kOverloaded:  // The way to the node is full, not the node.
+    case Code::kUnsupported:
+    case Code::kUnauthenticated: return OnRefused(call);
+    case Code::kOverloaded:
+      // Only a node says when to come back. Otherwise the way to it is full.
+      if (why.retry_after() > Duration::zero()) return OnRefused(call);
       nodes_.NotSent(node);
       if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
       return Pause(call, tuning_.overloaded, why.retry_after());
     case Code::kTooLarge:
     case Code::kInvalidArgument:
-    case Code::kUnsupported:
-    case Code::kUnauthenticated:
     case Code::kInternal: nodes_.NotSent(node); return Fail(call, call->last_error);
     default: break;
   }
   nodes_.Failed(node, why);
   if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
   ForgetPrimary(call, node);
+  Ask(call);
+}
+
+// The fault may be this one node's, whose certificate has expired, say. Then another leads soon.
+void Engine::OnRefused(Call* call) {
+  nodes_.NotSent(call->asked);
+  if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
+  nodes_.Misled(call->asked, call->last_error);
+  call->refusal = call->last_error;
+  ForgetPrimary(call, call->asked);
   Ask(call);
 }
 
@@ -97,6 +109,8 @@ void Engine::OnNewMap() {
 void Engine::OnError(Call* call, const proto::Error& error) {
   Node* node = call->asked;
   Status why = wire::DecodeStatus(error);
+  call->answered = true;
+  if (why.code() != Code::kNotPrimary) call->refusal = {};
   if (why.code() == Code::kSessionExpired && call->session != nullptr) {
     return OnSessionExpired(call, std::move(why));
   }

@@ -266,9 +266,12 @@ void Engine::PauseAfterRound(Call* call) {
                                                    std::to_string(call->node.value()) +
                                                    " (ask for the map to see which there are)"});
   }
-  // Whoever did not answer in time may do so later; whoever refused will refuse again.
-  if (call->one_round && call->unanswered_attempts == 0) {
-    return Fail(call, call->last_error);
+  // Whoever did not answer in time may do so later; whoever refused will refuse again, unless it
+  // was full.
+  const bool last_round = call->one_round && call->unanswered_attempts == 0;
+  const bool shut_out = !call->refusal.ok() && !call->answered;
+  if ((last_round || shut_out) && call->refusal.code() != Code::kOverloaded) {
+    return Fail(call, call->trouble());
   }
   if (routing_.has_map()) RefreshMap();
   Pause(call, tuning_.no_primary);
@@ -278,6 +281,7 @@ void Engine::PauseAfterRound(Call* call) {
 void Engine::Pause(Call* call, const Backoff& backoff, Duration at_least) {
   call->stage = Call::Stage::kPaused;
   call->asked_mask = 0;
+  call->answered = false;
   call->candidates.clear();
   Duration wait = backoff.Next(call->pauses++, random_);
   if (at_least > Duration::zero()) {

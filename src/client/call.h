@@ -121,6 +121,13 @@ struct Call {
   std::uint32_t pauses = 0;
   /// Why the last try failed; ok while none has.
   Status last_error;
+  /// Why a node that runs takes no connection; ok when the call has not met one, or has got past
+  /// it.
+  Status refusal;
+  /// Some node has answered in this round.
+  bool answered = false;
+  /// What tells the caller most: that the other nodes do not lead is no cause.
+  [[nodiscard]] const Status& trouble() const { return refusal.ok() ? last_error : refusal; }
 
   /// Writes: the session and number it goes by; null and 0 while it has none.
   std::shared_ptr<Session> session;

@@ -148,7 +148,7 @@ void Engine::OnDeadline(Call* call) {
                                              " (look at it, or give the call more time)"});
     return ServeWaiting(asked);
   }
-  Status trouble = call->last_error;
+  Status trouble = call->trouble();
   if (call->stage == Call::Stage::kNeedsSession && trouble.ok()) {
     trouble = sessions_.OpeningTrouble(ShardId(call->request.shard()));
   }
@@ -162,8 +162,10 @@ void Engine::OnDeadline(Call* call) {
                 {Code::kDeadlineExceeded, no_primary + "the call could not be sent " + within +
                                               " (give it more time, or send less at once)"});
   }
-  const Code code = trouble.code() == Code::kOverloaded ? Code::kOverloaded : Code::kUnavailable;
-  Status failed(code,
+  const bool refused = trouble.code() == Code::kOverloaded ||
+                       trouble.code() == Code::kUnauthenticated ||
+                       trouble.code() == Code::kUnsupported;
+  Status failed(refused ? trouble.code() : Code::kUnavailable,
                 no_primary + "no node could answer " + within + "; last: " + trouble.message());
   failed.set_retry_after(trouble.retry_after());
   Fail(call, std::move(failed));

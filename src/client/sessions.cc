@@ -104,7 +104,7 @@ Status Sessions::OpeningTrouble(ShardId shard) const {
   if (found == shards_.end()) return {};
   const Shard& opened = found->second;
   const bool asked = opened.opening != nullptr && !opened.opening->last_error.ok();
-  return asked ? opened.opening->last_error : opened.trouble;
+  return asked ? opened.opening->trouble() : opened.trouble;
 }
 
 void Sessions::KeepIdleSessions() {

@@ -233,6 +233,55 @@ TEST_F(EngineTest, OverloadedUntilTheDeadlineIsWhatTheCallerSees) {
   EXPECT_THAT(status.message(), HasSubstr("a queue is full"));
 }
 
+/// Why one node may refuse a connection that the others take.
+std::vector<Status> Refusals() {
+  return {{Code::kUnauthenticated, "its certificate has expired"},
+          {Code::kUnsupported, "it is of another release"},
+          Status(Code::kOverloaded, "it has no place").set_retry_after(50ms)};
+}
+
+TEST_F(EngineTest, AFormerPrimaryThatRefusesConnectionsIsLeft) {
+  for (const Status& refusal : Refusals()) {
+    cluster_.refusals.clear();
+    cluster_.SetPrimaries(1);
+    ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+    cluster_.refusals[1] = refusal;
+    const auto put = Put(KeyIn(0), "w");
+    loop_.RunFor(100ms);  // The others still name it.
+    cluster_.SetPrimaries(2);
+    EXPECT_TRUE(Wait(put).ok()) << refusal.message();
+    for (int i = 0; i < 20; ++i) {
+      EXPECT_TRUE(Wait(Get(KeyIn(0), {.consistency = Consistency::kAnyReplica})).ok());
+    }
+  }
+}
+
+TEST_F(EngineTest, WhyThePrimaryRefusesConnectionsIsWhatTheCallerSees) {
+  cluster_.SetPrimaries(1);
+  for (const Status& refusal : Refusals()) {
+    cluster_.refusals[1] = refusal;
+    const Status status = Wait(Get(KeyIn(0), {.timeout = 300ms})).status();
+    EXPECT_EQ(status.code(), refusal.code());
+    EXPECT_THAT(status.message(), HasSubstr(refusal.message()));
+  }
+}
+
+TEST_F(EngineTest, AFirstWriteIsToldWhyThePrimaryRefusesConnections) {
+  cluster_.SetPrimaries(1);
+  cluster_.refusals[1] = Refusals().front();
+  const Status status = Wait(Put(KeyIn(0), "v", {.timeout = 300ms})).status();
+  EXPECT_EQ(status.code(), Code::kUnauthenticated) << status.ToString();
+}
+
+TEST_F(EngineTest, WhomNoNodeBelievesHearsItAtOnce) {
+  cluster_.refusals = {{1, Refusals().front()}, {2, Refusals().front()}};
+  cluster_.Kill(3);
+  const MonotonicTime start = loop_.Now();
+  EXPECT_EQ(Wait(Get(KeyIn(0))).status().code(), Code::kUnauthenticated);
+  EXPECT_EQ(Wait(Put(KeyIn(0), "v")).status().code(), Code::kUnauthenticated);
+  EXPECT_LE(loop_.Now() - start, 5ms);
+}
+
 TEST_F(EngineTest, AnyReplicaReadsAreSpreadAndNeedNoPrimary) {
   cluster_.SetPrimaries(0);
   for (int i = 0; i < 60; ++i) {

@@ -18,18 +18,17 @@ class FakeCluster::Link final : public Channel {
     const RequestId id = ++last_id_;
     const std::uint32_t there = node();
     const bool other = expected_ != NodeId() && there != 0 && there != expected_.value();
-    const bool refused = there == 0 || cluster_.dead_.contains(there) || other;
-    waiting_[id] = {std::move(done), !refused};
+    Status refusal = cluster_.refusals[there];
+    if (there == 0 || cluster_.dead_.contains(there) || other) {
+      refusal = {Code::kUnavailable,
+                 Address(place_) + (other ? ": it is another node" : ": connection refused")};
+    }
+    waiting_[id] = {std::move(done), refusal.ok()};
     InFlight in_flight{there, request, this, id};
-    const std::string why = other ? ": it is another node" : ": connection refused";
-    cluster_.loop_.RunAt(cluster_.loop_.Now() + kOneWay,
-                         [&cluster = cluster_, in_flight, refused, why = Address(place_) + why] {
-                           if (refused) {
-                             cluster.Answer(in_flight, Status(Code::kUnavailable, why), kOneWay);
-                           } else {
-                             cluster.Arrive(in_flight);
-                           }
-                         });
+    cluster_.loop_.RunAt(cluster_.loop_.Now() + kOneWay, [&cluster = cluster_, in_flight, refusal] {
+      if (refusal.ok()) return cluster.Arrive(in_flight);
+      cluster.Answer(in_flight, refusal, kOneWay);
+    });
     return id;
   }
 

@@ -48,6 +48,8 @@ class FakeCluster final : public Dialer {
   /// Refuses connections; breaks those that are up, requests in flight too.
   void Kill(std::uint32_t node);
   void Restart(std::uint32_t node) { dead_.erase(node); }
+  /// By node: why no connection to it comes to be, though it runs.
+  std::map<std::uint32_t, Status> refusals;
   /// Takes requests and serves them when it goes on (SIGSTOP, SIGCONT).
   void Freeze(std::uint32_t node) { frozen_.insert(node); }
   void Thaw(std::uint32_t node);
