@@ -238,6 +238,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ShutSocket();
   /// Lets the socket go when neither reading nor writing needs it any more.
   void LetGo();
+  [[nodiscard]] CloseReason NoTls(const std::string& why) const;
   CloseReason ReasonFor(ErrorCode error) const;
 
   EventLoop* const loop_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/pieces.h"
 #include "base/thread_start.h"
 #include "net/clocks.h"
 
@@ -54,7 +55,7 @@ void EventLoop::PostAfterOthers(env::Task task) {
 void EventLoop::YieldThenRun(int yields, MonotonicTime until, env::Task task) {
   asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {
     if (yields == 0 || Now() >= until) return task();
-    std::this_thread::yield();
+    YieldProcessor();
     // One more turn, so that what has arrived meanwhile is answered before the next.
     asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {
       YieldThenRun(yields - 1, until, std::move(task));

@@ -234,7 +234,32 @@ TEST_F(TrustTest, ARevokedCertificateIsShutOut) {
     return said.find("is not taken any more") != std::string::npos;
   }));
   EXPECT_EQ(ada.Get("key")->value, "value");
-  EXPECT_FALSE(Client::Connect(OptionsOf(bobs)).ok());
+  EXPECT_EQ(Client::Connect(OptionsOf(bobs)).status().code(), Code::kUnauthenticated);
+}
+
+TEST_F(TrustTest, ANodeWithAWrongCertificateIsOneNodeLess) {
+  StartWithTls();
+  const std::string ada = Make(auth::Role::kReadWrite, "ada");
+  Client client = Connect(ada);
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(carol); }));
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(client.Put(std::to_string(i), "before").ok());
+  const std::string other = dir_.path() / "other";
+  ASSERT_TRUE(tls::MakeAuthority(other, "test", std::chrono::hours(24)).ok());
+  ASSERT_TRUE(tls::MakeCertificate(other, other + "/1", {.role = auth::Role::kNode, .name = "1"},
+                                   std::chrono::hours(24))
+                  .ok());
+  cluster_.Kill(1);
+  cluster_.Start(1, {"--tls=" + other + "/1"});
+  ASSERT_TRUE(Eventually(seconds(20), [&] {
+    return Client::Connect({.seeds = {cluster_.address(1)}, .tls = ada}).status().code() ==
+           Code::kUnauthenticated;
+  }));
+  for (int i = 0; i < 20; ++i) {
+    const Status put = client.Put(std::to_string(i), "after").status();
+    EXPECT_TRUE(put.ok()) << put.ToString();
+    EXPECT_TRUE(Client::Connect(OptionsOf(ada)).ok());
+  }
 }
 
 TEST_F(TrustTest, ATokenOpensOnlyItsOwnKeys) {

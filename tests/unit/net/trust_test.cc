@@ -126,6 +126,7 @@ class TrustTest : public tls::WithAuthority {
     auto listener = Listener::Open("127.0.0.1:0", {&loop_}, std::move(hooks));
     ASSERT_TRUE(listener.ok()) << listener.status().ToString();
     listener_ = *std::move(listener);
+    port_ = listener_->port();
   }
   void OpenWithTls() { Open({.keyring = *tls::Keyring::Open(Make(auth::Role::kNode, "1"))}); }
 
@@ -138,8 +139,7 @@ class TrustTest : public tls::WithAuthority {
     const auto stranger = std::make_shared<Stranger>(hello, std::move(secret));
     const auto connection = std::make_shared<Connection>(&loop_, &group_, stranger, options);
     RunOn(&loop_, [&] {
-      connection->Dial({"127.0.0.1", listener_->port()}, std::chrono::seconds(5),
-                       std::chrono::seconds(5));
+      connection->Dial({"127.0.0.1", port_}, std::chrono::seconds(5), std::chrono::seconds(5));
     });
     std::optional<Status> answer = stranger->answer.Next();
     for (int i = 0; i < more_hellos; ++i) {
@@ -167,6 +167,8 @@ class TrustTest : public tls::WithAuthority {
   ConnectionGroup group_;
   Within within_{&loop_};
   std::unique_ptr<Listener> listener_;
+  /// Where Ask dials.
+  std::uint16_t port_ = 0;
 };
 
 // A node that had joined did not go on: it waited for such a one for ever.
@@ -222,6 +224,29 @@ TEST_F(TrustTest, HandshakesThatNeverEndKeepNobodyOut) {
   listener_.reset();
 }
 
+// A node that dies, or has too many handshakes, has said nothing about who dials.
+TEST_F(TrustTest, AHandshakeThatIsCutMayBeTriedAgain) {
+  asio::io_context context;
+  Tcp::acceptor dying(context, {asio::ip::address_v4::loopback(), 0});
+  port_ = dying.local_endpoint().port();
+  const std::jthread node([&dying] { RawSocket(&dying).ReadBytes(); });
+  EXPECT_EQ(Ask(HelloOfClient(), Make(auth::Role::kReadWrite, "ada")).code(), Code::kUnavailable);
+}
+
+// As the health check of a load balancer does.
+TEST_F(TrustTest, WhoConnectsAndLeavesIsNotReported) {
+  OpenWithTls();
+  for (const char* said : {"", "\x16\x03"}) {
+    std::optional<RawSocket> check(port_);
+    while (listener_->counters().open_connections < 1) std::this_thread::yield();
+    check->Write(said);
+    check.reset();
+    while (listener_->counters().open_connections > 0) std::this_thread::yield();
+  }
+  RunOn(&loop_, [] {});
+  EXPECT_EQ(listener_->counters().closed_untrusted, 0U);
+}
+
 TEST_F(TrustTest, AnotherAuthorityCountsForNothing) {
   OpenWithTls();
   const std::string other = dir_ + "/other";
@@ -229,11 +254,11 @@ TEST_F(TrustTest, AnotherAuthorityCountsForNothing) {
   ASSERT_TRUE(tls::MakeCertificate(other, other + "/2", {.role = auth::Role::kNode, .name = "2"},
                                    std::chrono::hours(1))
                   .ok());
-  EXPECT_FALSE(Ask(HelloOfNode(2), other + "/2").ok());
+  EXPECT_EQ(Ask(HelloOfNode(2), other + "/2").code(), Code::kUnauthenticated);
   // It does not believe the node either; here it does, and is not believed.
   std::filesystem::copy_file(dir_ + "/" + tls::kCaFile, other + "/2/" + tls::kCaFile,
                              std::filesystem::copy_options::overwrite_existing);
-  EXPECT_FALSE(Ask(HelloOfNode(2), other + "/2").ok());
+  EXPECT_EQ(Ask(HelloOfNode(2), other + "/2").code(), Code::kUnauthenticated);
 }
 
 TEST_F(TrustTest, ACertificateCountsForItsTimeAndItsCluster) {

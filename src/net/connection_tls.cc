@@ -1,0 +1,170 @@
+// TLS between a connection's socket and its frames: the handshake, then records both ways.
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+#include <utility>
+
+#include "base/pieces.h"
+#include "net/connection_io.h"
+#include "net/event_loop.h"
+#include "net/handshakes.h"
+
+namespace ringfort::net {
+namespace {
+
+/// With which each TLS connection begins (RFC 8446, section 5.1), and no frame.
+constexpr char kTlsHandshake = 22;
+
+}  // namespace
+
+asio::awaitable<bool> Connection::SpeaksPlainly() {
+  const auto [error] = co_await io_->socket.async_wait(Tcp::socket::wait_read, kAwait);
+  char first = kTlsHandshake;
+  if (error) co_return false;
+  const ssize_t seen = ::recv(io_->socket.native_handle(), &first, 1, MSG_PEEK | MSG_DONTWAIT);
+  // Who has left without a word takes no turn of the handshakes.
+  co_return seen == 0 || first != kTlsHandshake;
+}
+
+asio::awaitable<bool> Connection::WaitForTurn() {
+  if (options_.handshakes == nullptr) co_return true;
+  const auto wait = options_.handshakes->TakeTurn(NetworkNumber(remote_), loop_->Now());
+  if (!wait) {
+    CloseNow({CloseReason::Kind::kUntrusted,
+              {Code::kOverloaded, "too many TLS handshakes with " + remote_}});
+    co_return false;
+  }
+  if (*wait > Duration(0)) {
+    io_->resumed.expires_after(*wait);
+    const auto [ended] = co_await io_->resumed.async_wait(kAwait);
+    static_cast<void>(ended);
+    io_->resumed.expires_at(asio::steady_timer::time_point::max());
+  }
+  co_return !closed();
+}
+
+asio::awaitable<bool> Connection::Secure(bool dialed) {
+  if (options_.credentials == nullptr) co_return true;
+  // Until it is known how the other side speaks, nothing is said to it.
+  securing_ = true;
+  if (!dialed) {
+    const bool plainly = co_await SpeaksPlainly();
+    if (plainly) {
+      securing_ = false;
+      StartWrite();
+      co_return !closed();
+    }
+    const bool has_turn = co_await WaitForTurn();
+    if (!has_turn) {
+      securing_ = false;
+      co_return false;
+    }
+  }
+  using Progress = tls::Session::Progress;
+  using Side = tls::Session::Side;
+  io_->tls =
+      std::make_unique<tls::Session>(*options_.credentials, dialed ? Side::kDials : Side::kAccepts);
+  ErrorCode error = dialed ? ErrorCode() : TakeEncrypted();
+  Progress progress = Progress::kNeedsMore;
+  while (!error && progress == Progress::kNeedsMore) {
+    if (options_.handshakes == nullptr) {
+      progress = io_->tls->Shake();
+    } else {
+      Pause();
+      options_.handshakes->Compute(NetworkNumber(remote_), [self = shared_from_this(), &progress] {
+        // Strangers push each other out faster than signatures are made.
+        progress = self->IsShut() ? Progress::kFailed : self->io_->tls->Shake();
+        self->Resume();
+      });
+      co_await WaitUntilResumed();
+    }
+    io_->tls->TakeOutgoing(&io_->encrypted);
+    const auto [write_error, written] =
+        co_await asio::async_write(io_->socket, asio::buffer(io_->encrypted), kAwait);
+    error = write_error;
+    if (error || progress != Progress::kNeedsMore) break;
+    const auto [read_error] = co_await io_->socket.async_wait(Tcp::socket::wait_read, kAwait);
+    error = read_error ? read_error : TakeEncrypted();
+  }
+  securing_ = false;
+  if (closed()) co_return false;
+  std::string why = io_->tls->why();
+  if (error && why.empty()) {
+    // The other side has died, or has no time: that says nothing of who either of the two is.
+    CloseNow({CloseReason::Kind::kBroken,
+              {Code::kUnavailable,
+               "the TLS handshake with " + remote_ + " was cut: " +
+                   (error == asio::error::eof ? "it closed the connection" : error.message()) +
+                   "; try again"}});
+    co_return false;
+  }
+  auto shown = why.empty() ? io_->tls->Shown() : std::optional<auth::Identity>();
+  if (!shown.ok()) why = shown.status().message();
+  if (!why.empty()) {
+    CloseNow(NoTls(why));
+    co_return false;
+  }
+  shown_ = *std::move(shown);
+  encrypted_ = true;
+  StartWrite();
+  co_return true;
+}
+
+CloseReason Connection::NoTls(const std::string& why) const {
+  return {CloseReason::Kind::kUntrusted,
+          {Code::kUnauthenticated, "no TLS with " + remote_ + ": " + why}};
+}
+
+ErrorCode Connection::TakeEncrypted() {
+  // One for all connections of the loop: nothing stays in it.
+  thread_local std::array<char, kPieceBytes> bytes;
+  const ssize_t size =
+      ::recv(io_->socket.native_handle(), bytes.data(), bytes.size(), MSG_DONTWAIT);
+  if (size == 0) return asio::error::eof;
+  if (size < 0 && (errno == EAGAIN || errno == EINTR)) return {};
+  if (size < 0) return {errno, boost::system::system_category()};
+  io_->tls->Receive({bytes.data(), static_cast<std::size_t>(size)});
+  return {};
+}
+
+std::size_t Connection::Decrypt(std::span<char> room, ErrorCode* error) {
+  const std::size_t bytes = io_->tls->Read(room);
+  if (bytes > 0) return bytes;
+  if (io_->tls->ended()) *error = asio::error::eof;
+  if (io_->tls->failed()) *error = make_error_code(boost::system::errc::protocol_error);
+  return 0;
+}
+
+bool Connection::EncryptNext() {
+  std::size_t left = kPieceBytes;
+  while (left > 0 && io_->next_chunk < chunks_.size()) {
+    const std::string_view piece = chunks_[io_->next_chunk].view().substr(io_->next_byte, left);
+    io_->tls->Write(piece);
+    left -= piece.size();
+    io_->next_byte += piece.size();
+    if (io_->next_byte < chunks_[io_->next_chunk].view().size()) continue;
+    ++io_->next_chunk;
+    io_->next_byte = 0;
+  }
+  if (left == kPieceBytes) return false;
+  io_->tls->TakeOutgoing(&io_->encrypted);
+  write_buffers_ = {asio::buffer(io_->encrypted)};
+  return true;
+}
+
+void Connection::Recheck(std::shared_ptr<const tls::Credentials> credentials) {
+  const std::lock_guard lock(mutex_);
+  if (outbox_shut_) return;
+  asio::post(loop_->context(), [self = shared_from_this(), credentials = std::move(credentials)] {
+    if (!self->encrypted_ || self->closed() || self->io_ == nullptr ||
+        self->io_->tls->IsTakenBy(*credentials)) {
+      return;
+    }
+    self->CloseGently(
+        {CloseReason::Kind::kUntrusted,
+         {Code::kUnauthenticated, "the certificate that was shown is not taken any more"}});
+  });
+}
+
+}  // namespace ringfort::net
