@@ -68,12 +68,14 @@ std::shared_ptr<Place> Places::Enter(const std::shared_ptr<Connection>& connecti
   return place;
 }
 
-Place::Kind Places::MakeClient(const std::shared_ptr<Place>& place, std::uint64_t from,
-                               MonotonicTime now) {
+std::optional<Place::Kind> Places::MakeClient(const std::shared_ptr<Place>& place,
+                                              std::uint64_t from, std::size_t most,
+                                              MonotonicTime now) {
   Leaving leaving;
   auto kind = Place::Kind::kNone;
   {
     const std::lock_guard lock(mutex_);
+    if (most > 0 && clients_.CountOf(from) + operators_.CountOf(from) >= most) return std::nullopt;
     for (const auto& [wanted, limit] : {std::pair(Place::Kind::kClient, limits_.clients),
                                         std::pair(Place::Kind::kOperator, limits_.operators)}) {
       const Group& group = GroupOf(wanted);
@@ -117,11 +119,6 @@ void Places::TakeFromMost(Place::Kind kind, std::uint64_t from, Leaving* leaving
 void Places::Take(const std::shared_ptr<Place>& place, Leaving* leaving) {
   Move(place, Place::Kind::kNone);
   if (auto connection = place->connection_.lock()) leaving->push_back(std::move(connection));
-}
-
-std::size_t Places::CountOf(std::uint64_t from) {
-  const std::lock_guard lock(mutex_);
-  return clients_.CountOf(from) + operators_.CountOf(from);
 }
 
 void Places::Leave(const std::shared_ptr<Place>& place) {

@@ -8,6 +8,7 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -73,11 +74,9 @@ class Places {
   /// The stranger says that it is a client. Where all places are taken, those idle for longest are
   /// closed; where none is idle, one of the client that has the most, if it has more than the new
   /// one's. Else that becomes an operator, or, after too many of those, nothing. `from`: equal for
-  /// what counts as one client.
-  Place::Kind MakeClient(const std::shared_ptr<Place>& place, std::uint64_t from,
-                         MonotonicTime now);
-  /// How many places the client has.
-  [[nodiscard]] std::size_t CountOf(std::uint64_t from);
+  /// what counts as one client. No value: the client has `most` places already; 0 is no limit.
+  std::optional<Place::Kind> MakeClient(const std::shared_ptr<Place>& place, std::uint64_t from,
+                                        std::size_t most, MonotonicTime now);
   /// It is a peer, or has ended. Again: nothing.
   void Leave(const std::shared_ptr<Place>& place);
 

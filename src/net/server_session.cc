@@ -189,7 +189,11 @@ void Unidentified::WelcomeClient(const LocalIdentity& local,
   const std::uint64_t from =
       who == nullptr ? NetworkNumber(connection_->remote()) : Hash64(who->name);
   const std::uint32_t most = shared_->options.rate_limits.connections;
-  if (most > 0 && shared_->places.CountOf(from) >= most && shared_->HasLimits(who.get())) {
+  const std::optional<Place::Kind> kind =
+      shared_->places.MakeClient(place_, from, most > 0 && shared_->HasLimits(who.get()) ? most : 0,
+                                 connection_->loop()->Now());
+  if (connection_ == nullptr) return;  // Its own place was needed, or it was closed meanwhile.
+  if (!kind) {
     Count(&shared_->counters.closed_too_many);
     Status limited(Code::kOverloaded,
                    "this client has as many connections to the node as it may, " +
@@ -197,8 +201,6 @@ void Unidentified::WelcomeClient(const LocalIdentity& local,
                        " (share one client between threads, or raise --client_connections)");
     return connection_->SayGoodbye(limited.set_retry_after(NoPlace().retry_after()));
   }
-  const Place::Kind kind = shared_->places.MakeClient(place_, from, connection_->loop()->Now());
-  if (connection_ == nullptr) return;  // Its own place was needed, or it was closed meanwhile.
   if (kind == Place::Kind::kNone) {
     Count(&shared_->counters.closed_too_many);
     connection_->SayGoodbye(NoPlace());
@@ -206,7 +208,7 @@ void Unidentified::WelcomeClient(const LocalIdentity& local,
   }
   Count(&shared_->counters.client_connections);
   Welcome(local, proto::Hello::CLIENT,
-          MakeClientSession(shared_, connection_, place_, kind, std::move(who)));
+          MakeClientSession(shared_, connection_, place_, *kind, std::move(who)));
 }
 
 void Unidentified::AskGate(const PeerHello& hello, const LocalIdentity& local) {
