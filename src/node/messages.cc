@@ -228,7 +228,8 @@ void Node::OnRaft(const env::PeerIdentity& from, std::string_view bytes) {
     // Only while the cluster is updated can one be newer than that.
     const bool updating = map_.level() < features::kNewest;
     if (updating && map_.IsAhead(from, LevelOf(message->message))) continue;
-    by_loop[loops.IndexOf(message->shard)].push_back(*std::move(message));
+    const std::size_t loop = loops.IndexOf(message->shard);
+    by_loop[loop].push_back(*std::move(message));
   }
   if (!by_loop[0].empty()) loops.at(0).Deliver(from, std::move(by_loop[0]));  // This one.
   for (std::size_t i = 1; i < loops.size(); ++i) {

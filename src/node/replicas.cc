@@ -104,11 +104,12 @@ void Replicas::Load(const proto::BootstrapRecord& record, std::function<void(con
   services_->pool->Post(
       [this, record, identity = identity_->get(), random = random_.Fork(), then = std::move(then)] {
         auto loaded = loader_.LoadAll(record, identity, epochs_, &recovery_, random);
-        if (loaded.ok()) {
+        const Status status = loaded.status();
+        if (status.ok()) {
           quarantined_ = loaded->quarantined;
           loaded_ = *std::move(loaded);
         }
-        OnControl([status = loaded.status(), then] { then(status); });
+        OnControl([status, then] { then(status); });
       });
 }
 

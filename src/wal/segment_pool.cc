@@ -124,6 +124,7 @@ void SegmentPool::FillOne(std::unique_lock<std::mutex>& lock) {
   // Ahead of time only where others, whose writes cannot wait, have as much again.
   Result<File> filled = Fill(name, bytes, wanted == 0 ? bytes : 0);
   lock.lock();
+  fill_failure_ = filled.status();
   // A Take that came meanwhile and wants a larger file is served by the next turn.
   const bool serves_taker = wanted_bytes_ != 0 && wanted_bytes_ <= std::max(wanted, segment_bytes_);
   if (filled.ok() && serves_taker) {
@@ -133,7 +134,6 @@ void SegmentPool::FillOne(std::unique_lock<std::mutex>& lock) {
   } else {
     fill_again_ = std::chrono::steady_clock::now() + kFillPause;
   }
-  fill_failure_ = filled.status();
   // Where a fill ahead of time failed, a Take that came meanwhile still gets its own try.
   if (fill_failure_.ok() ? serves_taker : wanted != 0) {
     wanted_bytes_ = 0;

@@ -53,7 +53,7 @@ void WriteProbe::Drive() {
     lock.unlock();
     const Clock::time_point begin = Clock::now();
     client_.AsyncPut(keys_[shard], std::to_string(begin.time_since_epoch().count()), {},
-                     [this, shard, begin](const Result<Version>& version) {
+                     [this, shard = shard, begin](const Result<Version>& version) {
                        OnAnswer(shard, begin, version.status());
                      });
     lock.lock();

@@ -154,8 +154,9 @@ std::string Dashboard::Look(std::uint64_t revision) {
 Status Dashboard::Connect() {
   if (client_) return {};
   Result<Client> client = Client::Connect(options_);
-  if (client.ok()) client_ = *std::move(client);
-  return client.status();
+  if (!client.ok()) return client.status();
+  client_ = *std::move(client);
+  return {};
 }
 
 bool Dashboard::Glance() {

@@ -214,6 +214,7 @@ Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now());
     const auto timeout = std::clamp(left, std::chrono::milliseconds(1), kPollTimeout);
     Result<Survey> survey = Take(client, timeout, earlier ? &*earlier : nullptr);
+    const Code code = survey.ok() ? Code::kConditionFailed : Code::kUnavailable;
     if (survey.ok()) {
       last = missing(*survey);
       if (last.empty()) return survey;
@@ -224,9 +225,8 @@ Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
     }
     if (Clock::now() + kPollInterval >= deadline) {
       return Status(
-          survey.ok() ? Code::kConditionFailed : Code::kUnavailable,
-          "after " + std::to_string(limit.count()) + " ms " + last +
-              " (look at the logs of the nodes that are named; wait longer if they get on)");
+          code, "after " + std::to_string(limit.count()) + " ms " + last +
+                    " (look at the logs of the nodes that are named; wait longer if they get on)");
     }
     std::this_thread::sleep_for(kPollInterval);
   }
