@@ -15,6 +15,12 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
       LINKS ringfort_local_cluster ringfort_bench ringfort_net ringfort_wire
       TIMEOUT 300 SERIAL)
   endforeach()
+  # These mostly wait, and measure no time: they share the machine, unless a sanitizer needs all of it.
+  if(NOT RINGFORT_SANITIZE)
+    foreach(test addresses bad_input damaged_data growth lost_directory many_tables old_copy recovery verify)
+      set_tests_properties(integration_${test} PROPERTIES RUN_SERIAL FALSE)
+    endforeach()
+  endif()
   target_link_libraries(integration_verify PRIVATE ringfort_ctl ringfort_rocks)
   target_link_libraries(integration_trust PRIVATE ringfort_tls ringfort_wal)
   target_link_libraries(integration_old_copy PRIVATE ringfort_ctl)

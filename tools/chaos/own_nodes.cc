@@ -4,7 +4,6 @@
 #include <boost/asio/use_future.hpp>
 #include <csignal>
 #include <fstream>
-#include <set>
 #include <thread>
 #include <utility>
 
@@ -44,12 +43,10 @@ Status OwnNodes::Prepare() {
   if (error) {
     return {Code::kIoError, "cannot make " + options_.dir.string() + ": " + error.message()};
   }
-  std::set<std::uint16_t> ports;
   const std::uint32_t last = options_.nodes + options_.spares;
   for (std::uint32_t id = 1; id <= last; ++id) {
     Node& node = nodes_[id];
-    do node.port = FreePort();
-    while (!ports.insert(node.port).second);
+    node.port = FreePort();
     if (options_.power_disks) {
       constexpr std::uint64_t kDiskBytes = std::uint64_t{4}
                                            << 30;  // Of which few are ever written.
