@@ -70,7 +70,7 @@ class NameServer {
     std::string name;
     std::size_t at = kHeaderBytes;
     while (at < question.size() && question[at] != 0) {
-      const auto label = static_cast<std::size_t>(question[at]);
+      const std::size_t label = static_cast<unsigned char>(question[at]);
       name += (name.empty() ? "" : ".") + question.substr(at + 1, label);
       at += label + 1;
     }
