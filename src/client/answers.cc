@@ -51,13 +51,13 @@ void Engine::OnNoAnswer(Call* call, const Status& why) {
   call->last_error = why;
   switch (why.code()) {
     case Code::kUnsupported:
-    case Code::kUnauthenticated: return OnRefused(call);
+    case Code::kUnauthenticated: nodes_.NotSent(node); return OnRefused(call, why);
     case Code::kOverloaded:
-      // Only a node says when to come back. Otherwise the way to it is full.
-      if (why.retry_after() > Duration::zero()) return OnRefused(call);
       nodes_.NotSent(node);
+      // Only a node says when to come back. Otherwise the way to it is full.
+      if (why.retry_after() > Duration::zero()) return OnRefused(call, why);
       if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
-      return Pause(call, tuning_.overloaded, why.retry_after());
+      return Pause(call, tuning_.overloaded);
     case Code::kTooLarge:
     case Code::kInvalidArgument:
     case Code::kInternal: nodes_.NotSent(node); return Fail(call, call->last_error);
@@ -69,13 +69,17 @@ void Engine::OnNoAnswer(Call* call, const Status& why) {
   Ask(call);
 }
 
-// The fault may be this one node's, whose certificate has expired, say. Then another leads soon.
-void Engine::OnRefused(Call* call) {
-  nodes_.NotSent(call->asked);
-  if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
+// The fault may be this one node's: a wrong certificate, a wrong clock, old grants. Another may
+// lead by now. What a majority says is about the caller.
+void Engine::OnRefused(Call* call, const Status& why) {
+  if (call->target == Call::Target::kNode) return Fail(call, why);
   nodes_.Misled(call->asked, call->last_error);
+  const std::size_t nodes = call->is_for_shard()
+                                ? routing_.Replicas(ShardId(call->request.shard())).size()
+                                : call->candidates.size();
+  if (why.code() != Code::kOverloaded && ++call->refusals > nodes / 2) return Fail(call, why);
   call->refusal = call->last_error;
-  ForgetPrimary(call, call->asked);
+  call->refused_by = call->asked;
   Ask(call);
 }
 
@@ -109,8 +113,7 @@ void Engine::OnNewMap() {
 void Engine::OnError(Call* call, const proto::Error& error) {
   Node* node = call->asked;
   Status why = wire::DecodeStatus(error);
-  call->answered = true;
-  if (why.code() != Code::kNotPrimary) call->refusal = {};
+  if (why.code() != Code::kNotPrimary || node == call->refused_by) call->refusal = {};
   if (why.code() == Code::kSessionExpired && call->session != nullptr) {
     return OnSessionExpired(call, std::move(why));
   }
@@ -136,6 +139,9 @@ void Engine::OnError(Call* call, const proto::Error& error) {
       return Ask(call);
     case Code::kDeadlineExceeded: return Pause(call, tuning_.no_primary);
     case Code::kOverloaded: return Pause(call, tuning_.overloaded, why.retry_after());
+    case Code::kUnauthenticated:
+    case Code::kPermissionDenied:
+      return call->is_for_shard() ? OnRefused(call, why) : Fail(call, why);
     case Code::kCorruption:
     case Code::kIoError:
     case Code::kWrongCluster:

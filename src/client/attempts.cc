@@ -126,10 +126,8 @@ Engine::QueuedCalls& Engine::WaitingAt(const Node* node) {
 }
 
 void Engine::SendInTurn(Call* call, Node* node) {
-  const bool through_window =
-      call->target == Call::Target::kPrimary || call->target == Call::Target::kAnyReplica;
   // The rest is few and small, and operators need it most when there is no room.
-  if (!through_window) return Send(call, node);
+  if (!call->is_for_shard()) return Send(call, node);
   const std::size_t charge = Charge(*call, *node);
   const bool in_turn = serving_ == node || WaitingAt(node).empty();
   if (!in_turn || !node->window.HasRoom(charge)) {
@@ -269,8 +267,7 @@ void Engine::PauseAfterRound(Call* call) {
   // Whoever did not answer in time may do so later; whoever refused will refuse again, unless it
   // was full.
   const bool last_round = call->one_round && call->unanswered_attempts == 0;
-  const bool shut_out = !call->refusal.ok() && !call->answered;
-  if ((last_round || shut_out) && call->refusal.code() != Code::kOverloaded) {
+  if (last_round && call->refusal.code() != Code::kOverloaded) {
     return Fail(call, call->trouble());
   }
   if (routing_.has_map()) RefreshMap();
@@ -281,7 +278,7 @@ void Engine::PauseAfterRound(Call* call) {
 void Engine::Pause(Call* call, const Backoff& backoff, Duration at_least) {
   call->stage = Call::Stage::kPaused;
   call->asked_mask = 0;
-  call->answered = false;
+  call->refusals = 0;
   call->candidates.clear();
   Duration wait = backoff.Next(call->pauses++, random_);
   if (at_least > Duration::zero()) {

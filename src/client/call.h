@@ -121,11 +121,15 @@ struct Call {
   std::uint32_t pauses = 0;
   /// Why the last try failed; ok while none has.
   Status last_error;
-  /// Why a node that runs takes no connection; ok when the call has not met one, or has got past
-  /// it.
+  /// Why a node that runs does not serve this client, and which; ok when the call has met none, or
+  /// has got past it.
   Status refusal;
-  /// Some node has answered in this round.
-  bool answered = false;
+  const Node* refused_by = nullptr;
+  /// How many nodes have refused in this round, not counting those that are full.
+  std::uint32_t refusals = 0;
+  [[nodiscard]] bool is_for_shard() const {
+    return target == Target::kPrimary || target == Target::kAnyReplica;
+  }
   /// What tells the caller most: that the other nodes do not lead is no cause.
   [[nodiscard]] const Status& trouble() const { return refusal.ok() ? last_error : refusal; }
 

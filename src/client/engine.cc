@@ -162,9 +162,9 @@ void Engine::OnDeadline(Call* call) {
                 {Code::kDeadlineExceeded, no_primary + "the call could not be sent " + within +
                                               " (give it more time, or send less at once)"});
   }
-  const bool refused = trouble.code() == Code::kOverloaded ||
-                       trouble.code() == Code::kUnauthenticated ||
-                       trouble.code() == Code::kUnsupported;
+  const bool refused =
+      trouble.code() == Code::kOverloaded || trouble.code() == Code::kUnauthenticated ||
+      trouble.code() == Code::kPermissionDenied || trouble.code() == Code::kUnsupported;
   Status failed(refused ? trouble.code() : Code::kUnavailable,
                 no_primary + "no node could answer " + within + "; last: " + trouble.message());
   failed.set_retry_after(trouble.retry_after());

@@ -145,8 +145,8 @@ class Engine : private Sessions::Host {
   /// Tells the node's window how long the answer took.
   void NoteSpeed(const Call& call, const proto::Response& answer);
   void OnNoAnswer(Call* call, const Status& why);
-  /// The node that was asked runs, and takes no connection.
-  void OnRefused(Call* call);
+  /// The node that was asked runs, and does not serve this client.
+  void OnRefused(Call* call, const Status& why);
   void OnSuccess(Call* call, proto::Response response);
   void OnNewMap();
   void OnError(Call* call, const proto::Error& error);

@@ -71,7 +71,7 @@ void Sessions::Open(ShardId shard_id) {
 
 void Sessions::OnOpened(ShardId shard_id, const Result<proto::Response>& answer) {
   Shard& shard = Of(shard_id);
-  shard.opening = nullptr;
+  const bool timed_out = loop_.Now() >= std::exchange(shard.opening, nullptr)->deadline;
   shard.trouble = answer.status();
   if (answer.ok()) {
     shard.session = std::make_shared<Session>();
@@ -83,8 +83,8 @@ void Sessions::OnOpened(ShardId shard_id, const Result<proto::Response>& answer)
     return;
   }
   const Status why = answer.status();
-  const bool may_pass = why.code() == Code::kUnavailable || why.code() == Code::kOverloaded ||
-                        why.code() == Code::kDeadlineExceeded;
+  const bool may_pass =
+      why.code() == Code::kUnavailable || why.code() == Code::kOverloaded || timed_out;
   if (may_pass) {
     // Those that wait have deadlines of their own.
     if (!shard.waiting.empty()) Open(shard_id);

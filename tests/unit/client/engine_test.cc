@@ -273,6 +273,55 @@ TEST_F(EngineTest, AFirstWriteIsToldWhyThePrimaryRefusesConnections) {
   EXPECT_EQ(status.code(), Code::kUnauthenticated) << status.ToString();
 }
 
+TEST_F(EngineTest, AFirstWriteWaitsOutARefusalForAllItsTime) {
+  cluster_.SetPrimaries(1);
+  cluster_.refusals[1] = Refusals().front();
+  const auto put = Put(KeyIn(0), "v", {.timeout = 30s});
+  loop_.RunFor(12s);
+  cluster_.SetPrimaries(2);
+  EXPECT_TRUE(Wait(put).ok());
+}
+
+TEST_F(EngineTest, OneRefusalIsNotFinalWhileTheOthersAreSilent) {
+  cluster_.SetPrimaries(2);
+  cluster_.refusals[1] = Refusals().front();
+  for (const std::uint32_t node : {2, 3}) cluster_.Freeze(node);
+  const auto get = Get(KeyIn(0), {.timeout = 30s});
+  loop_.RunFor(3s);
+  for (const std::uint32_t node : {2, 3}) cluster_.Thaw(node);
+  EXPECT_EQ(Wait(get).status().code(), Code::kNotFound);
+}
+
+TEST_F(EngineTest, ARefusalThatIsOverIsNoCause) {
+  cluster_.SetPrimaries(0);
+  cluster_.refusals[1] = Refusals().front();
+  const auto get = Get(KeyIn(0), {.timeout = 2s});
+  loop_.RunFor(100ms);
+  cluster_.refusals.clear();
+  EXPECT_EQ(Wait(get).status().code(), Code::kUnavailable);
+}
+
+// It is cut off with old grants, or its clock takes the token for expired.
+TEST_F(EngineTest, AFormerPrimaryThatDeniesIsLeft) {
+  for (const Code code : {Code::kPermissionDenied, Code::kUnauthenticated}) {
+    std::uint32_t denying = 0;
+    cluster_.answer = [&](std::uint32_t node,
+                          const proto::Request&) -> std::optional<proto::Response> {
+      if (node > denying) return std::nullopt;
+      return FakeCluster::Error(code, "no", Effect::kNotApplied);
+    };
+    cluster_.SetPrimaries(1);
+    ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+    denying = 1;
+    cluster_.SetPrimaries(2);
+    EXPECT_TRUE(Wait(Put(KeyIn(0), "w")).ok());
+    denying = 3;
+    const MonotonicTime start = loop_.Now();
+    EXPECT_EQ(Wait(Put(KeyIn(0), "x")).status().code(), code);
+    EXPECT_LE(loop_.Now() - start, 1ms);
+  }
+}
+
 TEST_F(EngineTest, WhomNoNodeBelievesHearsItAtOnce) {
   cluster_.refusals = {{1, Refusals().front()}, {2, Refusals().front()}};
   cluster_.Kill(3);
