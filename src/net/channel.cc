@@ -207,6 +207,8 @@ void Channel::TakeResponse(const wire::Frame& frame) {
                                       "release"});
     return;
   }
+  // The node may have had no key for the last token when that came: it is shown again.
+  if (response.error().code() == static_cast<std::uint32_t>(Code::kUnauthenticated)) token_.clear();
   // None: the call was cancelled meanwhile.
   std::optional<OneCall> call = calls_.Take(frame.request_id);
   if (call) call->done(std::move(response));

@@ -88,6 +88,8 @@ class ClientSession final : public Connection::Handler,
   bool MayPass(const wire::Frame& request, MonotonicTime now);
   void GoOnAfter(Duration wait);
   void GoOn();
+  /// Looks for a client's place, but not often: that may be a look at all clients.
+  bool Promote(MonotonicTime now);
   void TakeRequest(const wire::Frame& frame, MonotonicTime now);
   /// Another token. One that is not taken changes nothing: the client hears it by the next request
   /// for which the old one is no good any more. Says why the connection ends, if it does.
@@ -105,7 +107,8 @@ class ClientSession final : public Connection::Handler,
   /// Of the loop's thread.
   std::shared_ptr<const auth::Identity> who_;
   const std::shared_ptr<Place> place_;
-  const bool has_operators_place_;
+  bool has_operators_place_;
+  MonotonicTime promote_after_ = kNever;
   const std::size_t in_flight_max_;
   const std::size_t in_flight_bytes_max_;
   const std::shared_ptr<Connection> connection_;
@@ -258,7 +261,7 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
                               "the request cannot be read; use a client of the cluster's release"});
     return;
   }
-  if (has_operators_place_ && !IsForOperators(incoming.request)) {
+  if (has_operators_place_ && !IsForOperators(incoming.request) && !Promote(now)) {
     batch_.pop_back();
     Count(&shared_->counters.closed_too_many);
     Refuse(frame.request_id, NoPlace());
@@ -283,6 +286,13 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
   incoming.address = address_;
   incoming.who = who_;
   incoming.responder = shared_from_this();
+}
+
+bool ClientSession::Promote(MonotonicTime now) {
+  if (now < promote_after_) return false;
+  promote_after_ = now + NoPlace().retry_after();
+  has_operators_place_ = !shared_->places.Promote(place_, now);
+  return !has_operators_place_;
 }
 
 void ClientSession::OnPassedOver(std::uint64_t request_id) {

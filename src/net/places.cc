@@ -89,12 +89,29 @@ std::optional<Place::Kind> Places::MakeClient(const std::shared_ptr<Place>& plac
     place->from_ = from;
     Move(place, kind);
   }
-  // Outside the lock: one on this loop ends, and leaves, inside the call.
+  Dismiss(leaving);
+  return kind;
+}
+
+bool Places::Promote(const std::shared_ptr<Place>& place, MonotonicTime now) {
+  Leaving leaving;
+  bool promoted = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (place->kind_ != Place::Kind::kOperator) return false;
+    if (clients_.size() >= limits_.clients) TakeFromIdle(Place::Kind::kClient, now, &leaving);
+    promoted = clients_.size() < limits_.clients;
+    if (promoted) Move(place, Place::Kind::kClient);
+  }
+  Dismiss(leaving);
+  return promoted;
+}
+
+void Places::Dismiss(const Leaving& leaving) {
   for (const std::shared_ptr<Connection>& connection : leaving) {
     connection->SayGoodbye(
         Status(Code::kCancelled, "another client needs its place (connect again)"));
   }
-  return kind;
 }
 
 void Places::TakeFromIdle(Place::Kind kind, MonotonicTime now, Leaving* leaving) {

@@ -77,6 +77,8 @@ class Places {
   /// what counts as one client. No value: the client has `most` places already; 0 is no limit.
   std::optional<Place::Kind> MakeClient(const std::shared_ptr<Place>& place, std::uint64_t from,
                                         std::size_t most, MonotonicTime now);
+  /// An operator's place becomes a client's, where one is free or idle. False: none is.
+  bool Promote(const std::shared_ptr<Place>& place, MonotonicTime now);
   /// It is a peer, or has ended. Again: nothing.
   void Leave(const std::shared_ptr<Place>& place);
 
@@ -102,6 +104,8 @@ class Places {
   /// The same from whoever has more than `from` will have.
   void TakeFromMost(Place::Kind kind, std::uint64_t from, Leaving* leaving);
   void Take(const std::shared_ptr<Place>& place, Leaving* leaving);
+  /// Without mutex_: one on this loop ends, and leaves, inside the call.
+  static void Dismiss(const Leaving& leaving);
 
   const Limits limits_;
   std::mutex mutex_;

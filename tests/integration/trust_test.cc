@@ -311,6 +311,40 @@ TEST_F(TrustTest, ATokenOpensOnlyItsOwnKeys) {
       seconds(10), [&] { return HasEvent(&auditor, "user-7, minted with the key 'issuer'"); }));
 }
 
+TEST_F(TrustTest, ATokenThatCameBeforeItsKeyIsShownAgain) {
+  StartWithTls();
+  const std::string dir = Make(auth::Role::kReadWrite, "ada");
+  ASSERT_TRUE(Connect(dir).Put("key", "value").ok());
+  for (const char* file : {tls::kCertificateFile, tls::kKeyFile})
+    std::filesystem::remove(dir + "/" + file);
+  ASSERT_TRUE(tls::MakeTokenKey(certs_, "next").ok());
+  const auto mint = [this](const std::string& key, seconds life) {
+    return tls::MintTokenBy(certs_ + "/" + key,
+                            {.cluster = "test",
+                             .role = auth::Role::kReadOnly,
+                             .name = "bob",
+                             .good_until = std::chrono::system_clock::now() + life})
+        .value();
+  };
+  std::atomic<bool> renewed{false};
+  ClientOptions options = OptionsOf(dir);
+  // The first outlasts the 5 s after which a client asks for another.
+  options.token = [&renewed, first = mint("issuer.key", seconds(7)),
+                   second = mint("next.key", seconds(600))] { return renewed ? second : first; };
+  Client bob = Client::Connect(options).value();
+  ASSERT_TRUE(bob.Get("key").ok());
+  renewed = true;
+  ASSERT_TRUE(Eventually(seconds(20), [&] { return !bob.Get("key").ok(); }));
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    std::filesystem::copy(
+        certs_ + "/" + tls::kTokenKeysDir,
+        certs_ + "/" + std::to_string(node) + "/" + tls::kTokenKeysDir,
+        std::filesystem::copy_options::recursive | std::filesystem::copy_options::skip_existing);
+    ::kill(cluster_.pid(node), SIGHUP);
+  }
+  EXPECT_TRUE(Eventually(seconds(10), [&] { return bob.Get("key").ok(); }));
+}
+
 // Node by node: first each takes both, then each takes only who proves himself.
 TEST_F(TrustTest, ARunningClusterGetsTlsWithoutAFailedCall) {
   cluster_.StartAll();

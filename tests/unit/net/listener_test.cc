@@ -360,6 +360,21 @@ TEST_F(ListenerTest, AnIdleClientGivesItsPlaceToAnother) {
   EXPECT_TRUE(another->IsOpen());
 }
 
+TEST_F(ListenerTest, WhoCameToAFullNodeIsServedWhenAPlaceIsFree) {
+  ListenerOptions options;
+  options.places.clients = 1;
+  options.places.idle_min = std::chrono::hours(1);
+  Open(options);
+  auto first = Client();
+  const auto late = Client();
+  first.reset();
+  ASSERT_TRUE(Reaches(listener_->counters().open_connections, 1));
+  proto::Request get;
+  get.mutable_get();
+  late->WriteFrame(FrameType::kRequest, 1, get);
+  EXPECT_TRUE(requests_.held.Next().has_value());
+}
+
 TEST_F(ListenerTest, WhoHasTheMostConnectionsGivesOneToAnother) {
   ListenerOptions options;
   options.places.clients = 3;
