@@ -210,7 +210,7 @@ void Raft::BecomePrimary(MonotonicTime now) {
     Progress progress = FirstProgress(now);
     // It voted while suspect, so after its start, in this very election: nobody else can have been
     // elected between.
-    progress.confirmed = campaign_.GrantOf(member.id).suspect;
+    progress.confirmation.done = campaign_.GrantOf(member.id).suspect;
     leading_.progress.emplace(member.id, progress);
   });
   campaign_.votes.clear();

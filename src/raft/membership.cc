@@ -30,7 +30,7 @@ Result<LogIndex> Raft::ChangeMembers(MonotonicTime now, const MembersChange& cha
   for (const Member& voter : next->voters) {
     if (IsVoter(members(), voter.id)) continue;
     const Progress* progress = FindProgress(voter.id);
-    if (progress == nullptr || !progress->caught_up) {
+    if (progress == nullptr || !progress->rounds.caught_up()) {
       return NotNow("a new voter has not caught up yet (try again later)");
     }
   }
@@ -93,7 +93,8 @@ std::optional<MembersChange> Raft::NextRepair() const {
   }
   for (const Member& learner : members().learners) {
     const auto found = leading_.progress.find(learner.id);
-    if (!learner.promote || found == leading_.progress.end() || !found->second.caught_up) continue;
+    if (!learner.promote || found == leading_.progress.end() || !found->second.rounds.caught_up())
+      continue;
     MembersChange change = Promote(members(), learner.id);
     const Result<Members> next = PlanChange(members(), change);
     if (next.ok() && HoldsWithout(*next, ReplicaId())) return change;
@@ -130,25 +131,14 @@ bool Raft::HasWhole(const std::vector<Member>& voters) const {
   });
 }
 
-// Thesis 4.2.1: a learner has caught up when a round, which is the time it takes to get what was in
-// the log when the round began, is shorter than an election timeout.
 void Raft::CountRounds(MonotonicTime now) {
   for (const Member& learner : members().learners) {
     Progress* progress = FindProgress(learner.id);
     if (progress == nullptr) continue;
     if (progress->state != Progress::State::kReplicate || !progress->counted) {
-      progress->caught_up = false;
-      progress->round_started_at = kNever;
-      continue;
-    }
-    const bool ended =
-        progress->round_started_at != kNever && progress->match >= progress->round_target;
-    if (ended) {
-      progress->caught_up = now - progress->round_started_at < options_.election_timeout;
-    }
-    if (ended || progress->round_started_at == kNever) {
-      progress->round_target = log_.last_index();
-      progress->round_started_at = now;
+      progress->rounds.Reset();
+    } else {
+      progress->rounds.Count(now, progress->match, log_.last_index(), options_.election_timeout);
     }
   }
 }
@@ -168,7 +158,7 @@ bool Raft::IsQuiesced() const {
     return !progress.connected ||
            (progress.state == Progress::State::kReplicate && progress.counted &&
             progress.match == last && progress.commit_known == commit_ && !progress.absent_as &&
-            !progress.wants_snapshot && progress.confirm_round == 0);
+            !progress.wants_snapshot && progress.confirmation.round == 0);
   });
 }
 

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <functional>
+#include <span>
 #include <vector>
 
 #include "base/check.h"
@@ -46,9 +48,11 @@ auto QuorumValue(const Members& members, ValueOf value_of) -> decltype(value_of(
   using Value = decltype(value_of(ReplicaId()));
   auto reached = [&](const std::vector<Member>& voters) {
     RF_CHECK(!voters.empty());
-    std::vector<Value> values;
-    values.reserve(voters.size());
-    for (const Member& member : voters) values.push_back(value_of(member.id));
+    // On the way of each read and each acknowledgement: usual sets need no allocation.
+    std::array<Value, 9> few{};
+    std::vector<Value> many(voters.size() > few.size() ? voters.size() : 0);
+    const std::span<Value> values(many.empty() ? few.data() : many.data(), voters.size());
+    std::ranges::transform(voters, values.begin(), value_of, &Member::id);
     const auto nth = values.begin() + static_cast<std::ptrdiff_t>(MajorityOf(values.size()) - 1);
     std::nth_element(values.begin(), nth, values.end(), std::greater<>());
     return *nth;

@@ -66,13 +66,13 @@ bool Raft::RoundConfirmed(std::uint64_t round) const {
 void Raft::ConfirmToSuspect(MonotonicTime now) {
   bool waiting = false;
   for (auto& [follower, progress] : leading_.progress) {
-    if (progress.confirm_round == 0) continue;
-    if (!RoundConfirmed(progress.confirm_round)) {
+    if (progress.confirmation.round == 0) continue;
+    if (!RoundConfirmed(progress.confirmation.round)) {
       waiting = true;
       continue;
     }
-    progress.confirmed = true;
-    progress.confirm_round = 0;
+    progress.confirmation.done = true;
+    progress.confirmation.round = 0;
     AppendAnew(now, follower, progress);
   }
   // A lost probe: a later round confirms whatever an earlier one would have.

@@ -57,7 +57,7 @@ void Raft::ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress
     return;
   }
   while (progress.next <= log_.last_index() &&
-         progress.inflight_bytes < options_.window_bytes_max) {
+         progress.inflights.bytes() < options_.window_bytes_max) {
     std::vector<Entry> entries =
         log_.Cached(progress.next, log_.last_index(), options_.append_bytes_max);
     if (entries.empty()) {
@@ -83,14 +83,13 @@ void Raft::SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
     std::size_t bytes = 0;
     for (const Entry& entry : entries) bytes += entry.size_bytes();
     progress.next = entries.back().index + 1;
-    progress.inflights.push_back({entries.back().index, bytes});
-    progress.inflight_bytes += bytes;
+    progress.inflights.Add(entries.back().index, bytes);
   }
   progress.asked_at = now;
   progress.commit_sent = commit_;
-  Send(follower,
-       AppendRequest{previous, *previous_term, commit_, std::move(entries),
-                     progress.confirmed ? log_.last_index() : LogIndex(), replicated_to_all_});
+  Send(follower, AppendRequest{previous, *previous_term, commit_, std::move(entries),
+                               progress.confirmation.done ? log_.last_index() : LogIndex(),
+                               replicated_to_all_});
 }
 
 void Raft::OnFetched(MonotonicTime now, ReplicaId follower, std::vector<Entry> entries) {
@@ -128,7 +127,7 @@ void Raft::OnConnected(MonotonicTime now, ReplicaId member) {
   // Little is sent again at once. Of much, the follower is asked first: perhaps only the link of
   // heartbeats is new, which is dialed anew to whoever is slow.
   constexpr std::size_t kSentAgainBytesMax = std::size_t{64} << 10;
-  if (progress->inflight_bytes > kSentAgainBytesMax) return progress->ProbeBehindInflights();
+  if (progress->inflights.bytes() > kSentAgainBytesMax) return progress->ProbeBehindInflights();
   if (progress->state == Progress::State::kReplicate || !progress->inflights.empty()) {
     progress->BecomeProbe();
   }
@@ -178,14 +177,14 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
   leading_.replicate_wanted = true;
   if (!reply.suspect) {
     progress->ForgetConfirmation();
-  } else if (!progress->confirmed && progress->confirm_round == 0) {
+  } else if (!progress->confirmation.done && progress->confirmation.round == 0) {
     StartRound(now);
-    progress->confirm_round = reads_.newest;
+    progress->confirmation.round = reads_.newest;
     ConfirmToSuspect(now);
   }
   // Who is suspect and cannot become sure by this primary is no support: without a sure majority it
   // has to step down, so that all voters together elect anew [log.amnesiac-majority].
-  if (!reply.suspect || progress->confirmed) progress->heard_at = now;
+  if (!reply.suspect || progress->confirmation.done) progress->heard_at = now;
   const bool has_gap = progress->state == Progress::State::kSnapshot &&
                        !(reply.accepted && reply.match >= log_.base().index);
   if (has_gap) return;  // Only the snapshot helps.
@@ -202,11 +201,11 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
     if (progress->state != Progress::State::kReplicate) {
       progress->state = Progress::State::kReplicate;
       progress->probing = false;
-      progress->snapshot_pause = Duration(0);
+      progress->snapshot.pause = Duration(0);
     }
     progress->match = std::max(progress->match, reply.match);
     progress->next = std::max(progress->next, progress->match + 1);
-    progress->Land(progress->match);
+    progress->inflights.Acknowledge(progress->match);
     progress->asked_at = now;
     progress->counted = !reply.suspect;
     progress->commit_known = std::max(progress->commit_known, reply.commit);
@@ -226,7 +225,7 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
     progress->Quarantined();
     return;
   }
-  progress->ForgetInflights();
+  progress->inflights.Clear();
   const LogIndex agreed =
       log_.LastAtOrBelow(std::min(reply.match, reply.refused_index), reply.hint_term);
   progress->next =
@@ -272,7 +271,8 @@ void Raft::RetryReplication(MonotonicTime now) {
     if (progress.fetching) continue;
     const bool overdue =
         progress.asked_at == kNever || now - progress.asked_at >= options_.retry_after;
-    if (progress.wants_snapshot && progress.MayOrderSnapshot(now)) leading_.replicate_wanted = true;
+    if (progress.wants_snapshot && progress.snapshot.MayOrder(now))
+      leading_.replicate_wanted = true;
     // What can no longer be sent again is not waited for.
     const bool is_cut = !progress.inflights.empty() && progress.match < log_.base().index;
     if (overdue && is_cut) progress.BecomeProbe();
@@ -281,7 +281,7 @@ void Raft::RetryReplication(MonotonicTime now) {
     const bool lacks_entries =
         progress.state != Progress::State::kSnapshot && progress.next <= log_.base().index;
     if (progress.state == Progress::State::kSnapshot || lacks_entries) {
-      const bool may_order = lacks_entries || progress.MayOrderSnapshot(now);
+      const bool may_order = lacks_entries || progress.snapshot.MayOrder(now);
       leading_.replicate_wanted = leading_.replicate_wanted || (overdue && may_order);
       continue;
     }

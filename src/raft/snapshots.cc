@@ -17,16 +17,16 @@ constexpr Duration kCatchUpMax = std::chrono::minutes(5);
 }  // namespace
 
 void Raft::OrderSnapshot(MonotonicTime now, ReplicaId follower, Progress& progress) {
-  if (!progress.MayOrderSnapshot(now)) return;
+  if (!progress.snapshot.MayOrder(now)) return;
   // A replica is made only for a member that will stay one [member.created-by-primary].
-  if (progress.creates && (members().joint() || commit_ < members().index)) return;
-  progress.snapshot_asked = true;
-  next_.snapshots.push_back({follower, progress.creates});
+  if (progress.snapshot.creates && (members().joint() || commit_ < members().index)) return;
+  progress.snapshot.ordered = true;
+  next_.snapshots.push_back({follower, progress.snapshot.creates});
 }
 
 void Raft::OnSnapshotStarted(ReplicaId follower, LogIndex index) {
   Progress* progress = FindProgress(follower);
-  if (progress != nullptr && progress->snapshot_asked) progress->snapshot_index = index;
+  if (progress != nullptr && progress->snapshot.ordered) progress->snapshot.index = index;
 }
 
 void Raft::OnSnapshotSent(MonotonicTime now, ReplicaId follower, LogIndex index) {
@@ -34,18 +34,18 @@ void Raft::OnSnapshotSent(MonotonicTime now, ReplicaId follower, LogIndex index)
   if (progress == nullptr || !progress->TakesSnapshot()) return;
   if (progress->state != Progress::State::kSnapshot) {
     progress->NoteData(/*is_damaged=*/false, /*wants=*/false);
-    progress->snapshot_index.reset();
-    progress->snapshot_pause = Duration(0);
+    progress->snapshot.index.reset();
+    progress->snapshot.pause = Duration(0);
     return;
   }
-  progress->creates = false;
+  progress->snapshot.creates = false;
   progress->heard_at = now;
   progress->BecomeProbe();
-  progress->snapshot_asked = false;
+  progress->snapshot.ordered = false;
   progress->next = std::max(progress->next, index + 1);
-  progress->snapshot_index = index;
-  progress->catch_up_to = log_.last_index();
-  progress->catch_up_until = now + kCatchUpMax;
+  progress->snapshot.index = index;
+  progress->snapshot.catch_up_to = log_.last_index();
+  progress->snapshot.catch_up_until = now + kCatchUpMax;
   progress->unanswered = false;
   leading_.replicate_wanted = true;
 }
@@ -53,20 +53,21 @@ void Raft::OnSnapshotSent(MonotonicTime now, ReplicaId follower, LogIndex index)
 void Raft::OnSnapshotFailed(MonotonicTime now, ReplicaId follower) {
   Progress* progress = FindProgress(follower);
   if (progress == nullptr || !progress->TakesSnapshot()) return;
-  if (progress->state == Progress::State::kSnapshot) progress->BecomeSnapshot(progress->creates);
-  progress->snapshot_asked = false;
-  progress->snapshot_failed_at = now;
-  progress->snapshot_pause =
-      std::clamp(2 * progress->snapshot_pause, options_.retry_after, kSnapshotPauseMax);
+  if (progress->state == Progress::State::kSnapshot)
+    progress->BecomeSnapshot(progress->snapshot.creates);
+  progress->snapshot.ordered = false;
+  progress->snapshot.failed_at = now;
+  progress->snapshot.pause =
+      std::clamp(2 * progress->snapshot.pause, options_.retry_after, kSnapshotPauseMax);
   progress->asked_at = now;
 }
 
 std::optional<LogIndex> Raft::kept_for_snapshots(MonotonicTime now) const {
   std::optional<LogIndex> kept;
   for (const auto& [id, progress] : leading_.progress) {
-    if (!progress.snapshot_index) continue;
+    if (!progress.snapshot.index) continue;
     if (progress.state != Progress::State::kSnapshot && !progress.CatchesUp(now)) continue;
-    const LogIndex has = std::max(*progress.snapshot_index, progress.match);
+    const LogIndex has = std::max(*progress.snapshot.index, progress.match);
     kept = std::min(kept.value_or(has), has);
   }
   return kept;
@@ -77,7 +78,8 @@ void Raft::OnAbsent(ReplicaId member, Incarnation incarnation) {
   if (progress == nullptr) return;
   // Absent is also what is still to be made: but a directory that came in place of the member's
   // will never have that replica.
-  const bool is_being_made = progress->state == Progress::State::kSnapshot && progress->creates;
+  const bool is_being_made =
+      progress->state == Progress::State::kSnapshot && progress->snapshot.creates;
   if (is_being_made && incarnation == IncarnationOf(member)) return;
   progress->absent_as = incarnation;
 }

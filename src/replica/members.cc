@@ -154,7 +154,7 @@ void Replica::FillReport(proto::LedReport* report, MonotonicTime now) {
     follower->set_node(NodeOf(id).value());
     const bool votes = raft::IsVoter(raft_.members(), id);
     const bool close = raft_.log().last_index() - progress.match <= kLagMax;
-    follower->set_caught_up(IsWhole(id) && (votes ? close : progress.caught_up));
+    follower->set_caught_up(IsWhole(id) && (votes ? close : progress.rounds.caught_up()));
     const auto sender = senders_.find(id);
     if (sender == senders_.end()) continue;
     follower->set_sent_bytes(sender->second->sent_bytes());

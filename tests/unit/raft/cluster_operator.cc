@@ -292,7 +292,7 @@ std::string Cluster::Describe(const Raft& raft) {
     text << " (" << id << " state " << static_cast<int>(progress.state) << " match "
          << progress.match << " next " << progress.next << (progress.counted ? "" : " uncounted")
          << (progress.connected ? "" : " gone") << (progress.absent_as ? " absent" : "")
-         << (progress.creates ? " creates" : "") << ")";
+         << (progress.snapshot.creates ? " creates" : "") << ")";
   }
   return text.str();
 }

@@ -14,7 +14,7 @@ namespace {
 
 std::vector<Member> RandomVoters(Random* random) {
   std::set<std::uint32_t> ids;
-  const std::size_t count = 1 + random->Below(7);
+  const std::size_t count = 1 + random->Below(11);
   while (ids.size() < count) ids.insert(static_cast<std::uint32_t>(1 + random->Below(12)));
   std::vector<Member> voters;
   for (const std::uint32_t id : ids) voters.push_back({ReplicaId(id), NodeId(id), {}});

@@ -15,14 +15,19 @@ TEST(Progress, WindowCountsWhatIsOnItsWay) {
   progress.state = Progress::State::kReplicate;
   progress.match = LogIndex(4);
   progress.next = LogIndex(10);
-  progress.inflights = {{LogIndex(6), 100}, {LogIndex(7), 20}, {LogIndex(9), 3}};
-  progress.inflight_bytes = 123;
-  progress.Land(LogIndex(5));
-  EXPECT_EQ(progress.inflight_bytes, 123U);
-  progress.Land(LogIndex(7));
-  EXPECT_EQ(progress.inflight_bytes, 3U);
+  progress.inflights.Add(LogIndex(6), 100);
+  progress.inflights.Add(LogIndex(7), 20);
+  progress.inflights.Add(LogIndex(9), 3);
+  progress.inflights.Acknowledge(LogIndex(5));
+  EXPECT_EQ(progress.inflights.bytes(), 123U);
+  progress.inflights.Acknowledge(LogIndex(6));
+  EXPECT_EQ(progress.inflights.bytes(), 23U);
+  progress.inflights.Acknowledge(LogIndex(7));
+  EXPECT_EQ(progress.inflights.bytes(), 3U);
+  EXPECT_FALSE(progress.inflights.empty());
   progress.BecomeProbe();
-  EXPECT_EQ(progress.inflight_bytes, 0U);
+  EXPECT_EQ(progress.inflights.bytes(), 0U);
+  EXPECT_TRUE(progress.inflights.empty());
   EXPECT_EQ(progress.next, LogIndex(5));
 }
 
