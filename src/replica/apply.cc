@@ -72,9 +72,7 @@ std::string WhyRefused(const Outcome& outcome, int operations,
   }
 }
 
-}  // namespace
-
-proto::Response Replica::WriteResponse(const AppliedEntry& entry, const PendingWrite& write) {
+proto::Response WriteResponse(const AppliedEntry& entry, const PendingWrite& write) {
   const Outcome& outcome = entry.outcome;
   proto::Response response;
   if (outcome.code != Code::kOk) {
@@ -103,10 +101,12 @@ proto::Response Replica::WriteResponse(const AppliedEntry& entry, const PendingW
   return response;
 }
 
+}  // namespace
+
 // Nobody waits for what a follower applies, and a batch costs less than its entries one by one.
 bool Replica::MayApplyLater() const {
-  return raft_.role() == raft::Role::kFollower && !apply_due_ && writes_.empty() &&
-         waiting_reads_.empty() && bounded_reads_.empty() &&
+  return raft_.role() == raft::Role::kFollower && !apply_due_ && !writes_.has_proposed() &&
+         !reads_.awaits_apply() && !reads_.Has(ReadQueue::Wait::kAgeProof) &&
          raft_.applicable() - raft_.applied() < kEntriesLaterMax &&
          raft_.log().cached_bytes() < kApplyBytesMax;
 }
@@ -117,7 +117,7 @@ void Replica::ApplyCommitted() {
   if (raft_.commit() == raft_.applied()) return;
   const MonotonicTime now = host_->Now();
   const MonotonicTime end = now + kPassMax;
-  if (!applying_in_pool_) committed_at_ = now;
+  if (!applying_in_pool_) writes_.OnCommitted(now);
   for (int piece = 0; piece < kPiecesPerPass && (piece == 0 || host_->Now() < end); ++piece) {
     const LogIndex first = raft_.applied() + 1;
     if (applying_in_pool_ || apply_blocked_ || first > raft_.applicable()) return;
@@ -204,15 +204,9 @@ void Replica::OnAppliedEntries(const std::vector<AppliedEntry>& applied) {
   const MonotonicTime now = host_->Now();
   clock_.Raise(now, shard_time_);
   for (const AppliedEntry& entry : applied) {
-    if (writes_.empty() || writes_.front().index != entry.index) continue;
-    PendingWrite write = std::move(writes_.front());
-    writes_.pop_front();
-    write_bytes_ -= write.bytes;
-    if (write.trace != nullptr) --traced_writes_;
-    if (!write.reply) continue;
-    write.times.committed = committed_at_;
-    NoteEnd(&write, now);
-    write.reply(WriteResponse(entry, write));
+    if (const std::optional<PendingWrite> write = writes_.TakeApplied(entry.index, now)) {
+      write->reply(WriteResponse(entry, *write));
+    }
   }
   const LogIndex last = applied.back().index;
   auto cursor = machine_->TakeCursor();

@@ -31,7 +31,7 @@ void Replica::SubmitBounded(Request read) {
   const bool may_ask = raft_.follows().has_value() && raft_.HasLivePrimary(now) &&
                        host_->feature_level() >= features::kBoundedReads;
   if (!may_ask) return read.reply(NotPrimary(Effect::kNotApplied));
-  bounded_reads_.push_back(std::move(read));
+  reads_.Add(ReadQueue::Wait::kAgeProof, std::move(read));
   if (!age_.is_under_way()) {
     proto::PeerMessage message;
     proto::ReadIndexRequest* question = message.mutable_read_index_request();
@@ -73,10 +73,8 @@ void Replica::OnReadIndexReply(NodeId from, const proto::ReadIndexReply& reply) 
 void Replica::FinishBoundedReads(MonotonicTime now) {
   age_.OnApplied(raft_.applied());
   if (age_.is_under_way() && now - age_.asked_at() > kProofMax) age_.GiveUp();
-  if (bounded_reads_.empty() || age_.is_under_way()) return;
-  std::vector<Request> reads;
-  reads.swap(bounded_reads_);
-  for (Request& read : reads) {
+  if (!reads_.Has(ReadQueue::Wait::kAgeProof) || age_.is_under_way()) return;
+  for (Request& read : reads_.Take(ReadQueue::Wait::kAgeProof)) {
     if (age_.IsWithin(MaxAgeOf(read.body), now)) {
       AnswerNow(std::move(read), now);
     } else {

@@ -296,10 +296,9 @@ void Replica::FillCopy(proto::ShardCopy* copy, MonotonicTime now) const {
 }
 
 bool Replica::IsQuiesced() const {
-  return raft_.IsQuiesced() && damage_.empty() && write_mail_.empty() && read_mail_.empty() &&
-         writes_.empty() && bounded_reads_.empty() && unconfirmed_reads_.empty() &&
-         waiting_reads_.empty() && after_sync_.empty() && outbox_.empty() &&
-         stale_replicas_.empty() && !applying_in_pool_ && senders_.empty() && receiver_->idle();
+  return raft_.IsQuiesced() && damage_.empty() && writes_.empty() && reads_.size() == 0 &&
+         after_sync_.empty() && outbox_.empty() && stale_replicas_.empty() && !applying_in_pool_ &&
+         senders_.empty() && receiver_->idle();
 }
 
 }  // namespace ringfort::replica

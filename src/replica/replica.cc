@@ -33,6 +33,7 @@ Replica::Replica(ReplicaOptions options, ShardId shard, ReplicaId self,
       random_(random),
       receiver_(MakeReceiver()),
       last_generation_(generation),
+      writes_(shard, options.write_bytes_max, host),
       age_(options.raft.clock_drift),
       load_(shard.value()),
       apply_blocked_(machine_ == nullptr) {
@@ -121,7 +122,7 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
   if (!IsGenuine(message.from, from)) return;
   NoteUnknownReplica(message.from, from.node);
   raft_.Step(now, message);
-  if (traced_writes_ > 0) NoteFollowers(now);
+  if (writes_.has_traced()) NoteFollowers(now);
   host_->Wake(this);
 }
 
@@ -146,7 +147,7 @@ void Replica::Tick(MonotonicTime now) {
       raft_.applicable() > raft_.applied() && !applying_in_pool_ && !apply_blocked_;
   apply_due_ = apply_due_ || applies;
   // They waited for a transfer that may be over, or for an answer that may never come.
-  if (!write_mail_.empty() || !bounded_reads_.empty()) host_->Wake(this);
+  if (writes_.has_unproposed() || reads_.Has(ReadQueue::Wait::kAgeProof)) host_->Wake(this);
   AskWhetherMember(now);
   NoticeDamage();
   ContinueRepair(now);
@@ -227,7 +228,7 @@ void Replica::OnStored(std::uint64_t persist_id, MonotonicTime now) {
     std::move(front.messages.begin(), front.messages.end(), std::back_inserter(outbox_));
     after_sync_.pop_front();
   }
-  if (!writes_.empty() && logged != LogIndex()) logged_.emplace_back(logged, now);
+  if (logged != LogIndex()) writes_.OnLogged(logged, now);
   raft_.OnPersisted(now, done);
   FinishInstall(persist_id);
   host_->Wake(this);
@@ -353,11 +354,7 @@ void Replica::CarryOut(raft::Ready ready, MonotonicTime now, Effects* effects) {
       stale_replicas_.erase(stale);
       continue;
     }
-    const auto found = unconfirmed_reads_.find(read.id);
-    if (found == unconfirmed_reads_.end()) continue;
-    unconfirmed_count_ -= found->second.size();
-    for (Request& request : found->second) waiting_reads_.emplace(read.index, std::move(request));
-    unconfirmed_reads_.erase(found);
+    reads_.OnConfirmed(read.id, read.index);
   }
   if (ready.persist_id == 0) return;
   if (!stores && after_sync_.empty()) {

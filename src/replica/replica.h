@@ -27,13 +27,15 @@
 #include "replica/liveness_cell.h"
 #include "replica/load_meter.h"
 #include "replica/opening_rate.h"
+#include "replica/read_queue.h"
 #include "replica/reader.h"
-#include "replica/request_times.h"
+#include "replica/request.h"
 #include "replica/shard_checksummer.h"
 #include "replica/shard_clock.h"
 #include "replica/snapshot_receiver.h"
 #include "replica/snapshot_sender.h"
 #include "replica/state_machine.h"
+#include "replica/write_queue.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/peer.pb.h"
 #include "storage/disk_room.h"
@@ -43,42 +45,6 @@
 namespace ringfort::replica {
 
 class Replica;
-
-using Reply = std::function<void(proto::Response)>;
-
-/// A client's request for this shard, checked against the limits.
-struct Request {
-  proto::Request body;
-  /// Called once, on the replica's loop; may submit again.
-  Reply reply;
-  MonotonicTime deadline = kForever;
-  /// True once who asked has left; may be null.
-  std::shared_ptr<const std::atomic<bool>> caller_left = nullptr;
-  /// It leads to room on the disks, as a delete does: a full disk takes it though it puts.
-  bool makes_room = false;
-  /// Where who asked is, as a number; 0: on this node.
-  std::uint64_t address = 0;
-  /// Who asked, as a number: by his name where he has one, else by his address. His are the
-  /// sessions that he opens.
-  std::uint64_t owner = 0;
-  /// Of a read: what the shard's clock alone calls expired is still there. The shard's time was
-  /// moved for it, or cannot be.
-  bool by_log_time = false;
-  /// When it was read from its connection.
-  MonotonicTime arrived = kNever;
-  /// Of a read: what lets it be answered.
-  ReadWay way = ReadWay::kLease;
-  /// Filled in before the reply is called; null: it is not traced.
-  std::shared_ptr<RequestTrace> trace = nullptr;
-  /// Of a write: what it counts for until it is answered. Set by the replica.
-  std::size_t bytes = 0;
-
-  /// Nobody waits for the answer any more [node.deadline]. Thread-safe.
-  [[nodiscard]] bool IsOver(MonotonicTime now) const {
-    return now >= deadline ||
-           (caller_left != nullptr && caller_left->load(std::memory_order_relaxed));
-  }
-};
 
 /// What replicas want done, gathered over a turn.
 struct Effects {
@@ -107,9 +73,6 @@ struct ReplicaOptions {
 };
 
 /// Held by its host, and by whatever is under way for it in the pool or on the disk.
-///
-/// It has more members than other classes: the queues of requests, proposals and reads get their
-/// final form with the rest of the hot path (design.md, "The hot path").
 class Replica : public std::enable_shared_from_this<Replica> {
  public:
   /// `restored.applied` must be `data`'s applied mark. Without a machine the data are lost, which
@@ -225,22 +188,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void FillStatus(proto::ReplicaStatus* status, MonotonicTime now, std::size_t* hot_key_bytes);
 
  private:
-  struct PendingWrite {
-    LogIndex index = {};
-    std::size_t bytes = 0;
-    MonotonicTime deadline = kForever;
-    /// What was asked: the answer has another form for each.
-    proto::Request::BodyCase kind = proto::Request::BODY_NOT_SET;
-    /// The id that was drawn for the session that it opens; 0: the entry's index.
-    SessionId session = {};
-    /// How many operations it has; and the condition of each, where one has any.
-    int operations = 0;
-    std::vector<proto::Condition> conditions = {};
-    /// Empty once answered.
-    Reply reply;
-    WriteTimes times = {};
-    std::shared_ptr<RequestTrace> trace = nullptr;
-  };
   struct AfterSync {
     std::uint64_t persist_id;
     bool stores;
@@ -258,7 +205,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// As Host::RunInPool; the time that `work` takes counts as this shard's.
   void InPool(env::Task work, env::Task then, Pool pool = Pool::kRequests,
               const void* asker = nullptr);
-  void AnswerInPool(Request request);
+
   // members.cc: who takes part, and who no longer does.
   void AskWhetherMember(MonotonicTime now);
   void AskMembers(MonotonicTime now);
@@ -310,16 +257,17 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void ReadRestOfLog(const std::shared_ptr<Repair>& repair);
   void FinishRepair(const std::shared_ptr<Repair>& finished);
 
-  // requests.cc: clients.
-  void ProposeWrites(MonotonicTime now);
+  // requests.cc
+  void FailPending();
+  void ExpireRequests(MonotonicTime now);
+  [[nodiscard]] proto::Response NotPrimary(Effect effect) const;
+
+  // reads.cc
+  void SubmitRead(Request read);
   void StartReads(MonotonicTime now);
   void FinishReads(MonotonicTime now);
   void AnswerNow(Request request, MonotonicTime now);
-  // bounded_reads.cc
-  static bool IsBounded(const proto::Request& request);
-  void SubmitBounded(Request read);
-  void FinishBoundedReads(MonotonicTime now);
-  // requests.cc
+  void AnswerInPool(Request request);
   [[nodiscard]] ReadTime TimeOf(const Request& read, MonotonicTime now);
   /// The read has found what has expired by the clock alone.
   void AwaitTime(Request read);
@@ -327,14 +275,18 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void MoveTime(MonotonicTime now);
   /// To a read that failed.
   proto::Response UnreadResponse(const Status& status);
-  void FailPending();
-  void ExpireRequests(MonotonicTime now);
-  /// A write is about to be answered, or will not be in time.
-  void NoteEnd(PendingWrite* write, MonotonicTime now);
   void NoteEnd(const Request& read, const ReadTimes& times);
+
+  // bounded_reads.cc
+  static bool IsBounded(const proto::Request& request);
+  void SubmitBounded(Request read);
+  void FinishBoundedReads(MonotonicTime now);
+
+  // writes.cc
+  void SubmitWrite(Request write);
+  void ProposeWrites(MonotonicTime now);
   /// Of traced writes: which followers have them now.
   void NoteFollowers(MonotonicTime now);
-  [[nodiscard]] proto::Response NotPrimary(Effect effect) const;
   /// What the disks allow that an entry needs: the own, and those of the best majority.
   [[nodiscard]] storage::DiskRoom Room() const;
   /// Why a write cannot be proposed now; none: it can.
@@ -348,7 +300,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
                                         PendingWrite* write);
   /// The shard's time, and the level that it takes to know it.
   void StampTime(MonotonicTime now, wire::Command* command);
-  static proto::Response WriteResponse(const AppliedEntry& entry, const PendingWrite& write);
 
   // apply.cc: the state machine.
   void ApplyCommitted();
@@ -429,29 +380,13 @@ class Replica : public std::enable_shared_from_this<Replica> {
   };
   std::optional<Replaced> replaced_;
 
-  // Client requests: not yet looked at,
-  std::vector<Request> write_mail_;
-  std::vector<Request> read_mail_;
-  // (of the reads: how many bytes of answers were made on the loop at that moment),
+  // Requests of clients.
+  WriteQueue writes_;
+  ReadQueue reads_;
+  std::size_t reads_in_pool_ = 0;
+  /// How many bytes of answers to reads were made on the loop at that moment.
   std::size_t answered_bytes_ = 0;
   MonotonicTime answered_at_ = kNever;
-  // proposed, by index,
-  std::deque<PendingWrite> writes_;
-  std::size_t write_bytes_ = 0;
-  std::size_t traced_writes_ = 0;
-  /// Up to where the own log was synced, and when, as far as writes_ needs it.
-  std::deque<std::pair<LogIndex, MonotonicTime>> logged_;
-  /// When the entries that are being applied were found committed.
-  MonotonicTime committed_at_ = kNever;
-  // reads that wait for a ReadIndex round, by its id, and for the state machine, by index.
-  std::map<std::uint64_t, std::vector<Request>> unconfirmed_reads_;
-  std::size_t unconfirmed_count_ = 0;
-  std::multimap<LogIndex, Request> waiting_reads_;
-  std::size_t reads_in_pool_ = 0;
-  /// Reads for which the shard's time is to move.
-  std::vector<Request> early_reads_;
-  /// Of a follower: reads that wait for the proof of its data's age.
-  std::vector<Request> bounded_reads_;
   AgeProof age_;
 
   // Stamps for session time, while primary.

@@ -1,0 +1,239 @@
+// A replica's reads: when one may be answered, and where it is looked up.
+#include <utility>
+
+#include "replica/reader.h"
+#include "replica/replica.h"
+#include "ringfort/disk.pb.h"
+#include "wire/status_codec.h"
+
+namespace ringfort::replica {
+namespace {
+
+/// More keys than these are read in the pool: a loop is not busy with one request for milliseconds.
+constexpr int kKeysOnLoopMax = 64;
+/// Where the last answers were larger, gets wait for a turn: there that bound holds for all
+/// connections together.
+constexpr std::size_t kAtOnceBytesMax = std::size_t{64} << 10;
+
+bool FromAnyReplica(const proto::Request& request) {
+  return (request.has_get() && request.get().consistency() == proto::Get::ANY_REPLICA) ||
+         (request.has_scan() && request.scan().consistency() == proto::Get::ANY_REPLICA);
+}
+
+}  // namespace
+
+void Replica::SubmitRead(Request read) {
+  if (reads_.size() + reads_in_pool_ >= options_.waiting_reads_max) {
+    return read.reply(OverloadedResponse("too many reads wait for this shard (slow down)"));
+  }
+  const bool leads = raft_.role() == raft::Role::kPrimary;
+  const bool is_bounded = IsBounded(read.body) && !leads;
+  if (!FromAnyReplica(read.body) && !is_bounded) {
+    reads_.Add(ReadQueue::Wait::kTurn, std::move(read));
+    return host_->Wake(this);
+  }
+  if (raft_.diverged() || (!damage_.empty() && !leads)) {
+    return read.reply(NotPrimary(Effect::kNotApplied));
+  }
+  const MonotonicTime begin = host_->Now();
+  read.way = ReadWay::kReplica;
+  if (is_bounded) {
+    SubmitBounded(std::move(read));
+  } else {
+    AnswerNow(std::move(read), begin);
+  }
+  const MonotonicTime end = host_->Now();
+  load_.SpentOnLoop(end - begin, end);
+}
+
+bool Replica::TryGet(Request* get, MonotonicTime now) {
+  if (!get->body.has_get() || FromAnyReplica(get->body)) return false;
+  // Submit bounds those that wait.
+  if (stopped_ || apply_blocked_ || reads_in_pool_ > 0 || reads_.Has(ReadQueue::Wait::kTime))
+    return false;
+  if (answered_bytes_ > kAtOnceBytesMax) return false;
+  const std::optional<LogIndex> index = raft_.ReadByLease(now);
+  if (!index || raft_.applied() < *index) return false;
+  const MonotonicTime begin = host_->Now();
+  AnswerNow(std::move(*get), now);
+  const MonotonicTime end = host_->Now();
+  load_.SpentOnLoop(end - begin, end);
+  return true;
+}
+
+void Replica::StartReads(MonotonicTime now) {
+  if (!reads_.Has(ReadQueue::Wait::kTurn)) return;
+  std::vector<Request> reads = reads_.Take(ReadQueue::Wait::kTurn);
+  if (raft_.role() != raft::Role::kPrimary) {
+    for (Request& read : reads) read.reply(NotPrimary(Effect::kNotApplied));
+    return;
+  }
+  if (apply_blocked_) {  // It leads until another can, and may never have what they ask for.
+    for (Request& read : reads) read.reply(UnreadResponse(Status(Code::kCorruption, damage_)));
+    return;
+  }
+  if (const std::optional<LogIndex> index = raft_.ReadByLease(now)) {
+    for (Request& read : reads) {
+      if (raft_.applied() >= *index) {
+        AnswerNow(std::move(read), now);
+      } else {
+        reads_.AwaitApplied(*index, std::move(read));
+      }
+    }
+    return;
+  }
+  for (Request& read : reads) read.way = ReadWay::kReadIndex;
+  reads_.AwaitRound(raft_.QueueRead(now), std::move(reads));
+}
+
+void Replica::FinishReads(MonotonicTime now) {
+  while (std::optional<Request> read = reads_.TakeApplied(raft_.applied())) {
+    AnswerNow(*std::move(read), now);
+  }
+}
+
+ReadTime Replica::TimeOf(const Request& read, MonotonicTime now) {
+  if (read.by_log_time) return {shard_time_, shard_time_};
+  return {shard_time_, clock_.Read(now, host_->ReadTimeOfDay(now))};
+}
+
+// [expiry.read]: another may lead next, whose clock is behind. What has expired in an answer must
+// have expired there, too.
+void Replica::AwaitTime(Request read) {
+  const bool leads = raft_.role() == raft::Role::kPrimary;
+  // Who asks this very replica wants its data as they are.
+  const bool is_elsewhere =
+      !leads && !read.body.scan().whole_shard() && raft_.HasLivePrimary(host_->Now());
+  if (stopped_ || is_elsewhere) {
+    read.reply(NotPrimary(Effect::kNotApplied));
+    return;
+  }
+  if (!leads || Room() == storage::DiskRoom::kExhausted) {
+    read.by_log_time = true;
+    return AnswerNow(std::move(read), host_->Now());
+  }
+  reads_.Add(ReadQueue::Wait::kTime, std::move(read));
+  host_->Wake(this);
+}
+
+void Replica::MoveTime(MonotonicTime now) {
+  // While the role is handed over they wait, as writes do.
+  if (!reads_.Has(ReadQueue::Wait::kTime) || raft_.transferring_to()) return;
+  std::vector<Request> reads = reads_.Take(ReadQueue::Wait::kTime);
+  std::optional<LogIndex> moved;
+  if (raft_.role() == raft::Role::kPrimary) {
+    wire::Command command;
+    StampTime(now, &command);
+    command.body = proto::Command::kMoveTime;
+    moved = raft_.Propose(now, {wire::EncodeCommand(command)});
+  }
+  for (Request& read : reads) {
+    if (!moved) {
+      read.reply(NotPrimary(Effect::kNotApplied));
+      continue;
+    }
+    read.by_log_time = true;
+    reads_.AwaitApplied(*moved, std::move(read));
+  }
+}
+
+void Replica::AnswerNow(Request request, MonotonicTime now) {
+  const bool lost_role =
+      request.by_log_time && raft_.role() != raft::Role::kPrimary && !FromAnyReplica(request.body);
+  // A learner may have nothing yet, and who no longer leads has not moved the shard's time.
+  if (!raft_.MayVote() || lost_role) {
+    request.reply(NotPrimary(Effect::kNotApplied));
+    return;
+  }
+  if (request.IsOver(now)) {
+    request.reply(TooLateResponse(Effect::kNotApplied));
+    return;
+  }
+  load_.CountRead(request.body);
+  // The loop has other clients.
+  if (answered_at_ != now) answered_bytes_ = 0;
+  answered_at_ = now;
+  if (request.body.get().keys_size() > kKeysOnLoopMax || answered_bytes_ > kPassBytesMax) {
+    return AnswerInPool(std::move(request));
+  }
+  proto::Response response;
+  ReadTime time = TimeOf(request, now);
+  const Status status =
+      AnswerRead(*data_, request.body, storage::ReadDepth::kMemory, &time, &response);
+  if (status.ok() && time.is_behind) return AwaitTime(std::move(request));
+  if (status.ok()) {
+    answered_bytes_ += load_.CountAnswer(response);
+    // To look it up took no longer than to read the clock again would.
+    NoteEnd(request, {.began = now, .ended = now, .from_disk = false});
+    request.reply(std::move(response));
+    return;
+  }
+  // What memory tells of damage is not believed either.
+  if (status.code() != Code::kUnavailable && status.code() != Code::kCorruption) {
+    request.reply(UnreadResponse(status));
+    return;
+  }
+  AnswerInPool(std::move(request));
+}
+
+void Replica::AnswerInPool(Request request) {
+  ++reads_in_pool_;
+  struct Slow {
+    Request request;
+    ReadTime time;
+    proto::Response response;
+    Status status;
+    MonotonicTime began;
+  };
+  auto slow = std::make_shared<Slow>();
+  slow->began = host_->Now();
+  slow->time = TimeOf(request, slow->began);
+  slow->request = std::move(request);
+  InPool(
+      [data = data_, slow, host = host_] {
+        const auto is_over = [slow, host] { return slow->request.IsOver(host->Now()); };
+        // Damage is believed of a read from disk that fails twice [member.damage-believed].
+        for (int reads = 0; reads == 0 || (reads == 1 && slow->status.code() == Code::kCorruption);
+             ++reads) {
+          slow->status = AnswerRead(*data, slow->request.body, storage::ReadDepth::kDisk,
+                                    &slow->time, &slow->response, is_over);
+        }
+      },
+      [this, self = shared_from_this(), slow, read_from = generation_] {
+        --reads_in_pool_;
+        if (slow->status.ok() && slow->time.is_behind) return AwaitTime(std::move(slow->request));
+        // Of data that were repaired meanwhile it is news no more.
+        const bool current = read_from == generation_;
+        if (!slow->status.ok()) {
+          slow->response = current || slow->status.code() != Code::kCorruption
+                               ? UnreadResponse(slow->status)
+                               : NotPrimary(Effect::kNotApplied);
+        }
+        load_.CountAnswer(slow->response);
+        NoteEnd(slow->request, {.began = slow->began, .ended = host_->Now(), .from_disk = true});
+        slow->request.reply(std::move(slow->response));
+      },
+      Pool::kRequests, slow->request.caller_left.get());
+}
+
+proto::Response Replica::UnreadResponse(const Status& status) {
+  // A newer release wrote it: nothing of it is guessed.
+  if (status.code() == Code::kUnsupported) host_->OnFatal(status);
+  if (IsReadElsewhere(status)) return NotPrimary(Effect::kNotApplied);
+  if (status.code() != Code::kCorruption || raft_.BestSuccessor() == ReplicaId()) {
+    return wire::ErrorResponse(status);
+  }
+  Status soon(Code::kUnavailable,
+              "the data of the shard's primary are damaged, another is to lead (try again)");
+  return wire::ErrorResponse(soon.set_retry_after(std::chrono::milliseconds(50)));
+}
+
+void Replica::NoteEnd(const Request& read, const ReadTimes& times) {
+  ReadTimes all = times;
+  all.arrived = read.arrived;
+  all.way = read.way;
+  if (read.trace != nullptr) read.trace->read = all;
+  if (auto* const listener = host_->times_listener()) listener->OnRead(shard_, all);
+}
+
+}  // namespace ringfort::replica

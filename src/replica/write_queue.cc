@@ -1,0 +1,90 @@
+#include "replica/write_queue.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace ringfort::replica {
+
+bool WriteQueue::Add(Request write) {
+  // Beside its bytes each has an object for itself, its reply and its entry: a flood of tiny ones
+  // must not pass for nothing.
+  constexpr std::size_t kOverheadBytes = 512;
+  write.bytes = kOverheadBytes + write.body.ByteSizeLong();
+  if (bytes_ + write.bytes > bytes_max_) {
+    write.reply(OverloadedResponse("too many bytes of writes wait for this shard (slow down)"));
+    return false;
+  }
+  bytes_ += write.bytes;
+  unproposed_.push_back(std::move(write));
+  return true;
+}
+
+std::vector<Request> WriteQueue::TakeUnproposed() {
+  return TakeRequests(&unproposed_);
+}
+
+void WriteQueue::Refuse(const Request& write, proto::Response why) {
+  bytes_ -= write.bytes;
+  write.reply(std::move(why));
+}
+
+void WriteQueue::OnProposed(PendingWrite write) {
+  if (write.trace != nullptr) ++traced_;
+  proposed_.push_back(std::move(write));
+}
+
+void WriteQueue::OnLogged(LogIndex index, MonotonicTime now) {
+  if (!proposed_.empty()) logged_.emplace_back(index, now);
+}
+
+void WriteQueue::OnReplicated(NodeId follower, LogIndex match, MonotonicTime now) {
+  for (const PendingWrite& write : proposed_) {
+    if (write.trace == nullptr || match < write.index) continue;
+    auto& followers = write.trace->followers;
+    const auto is_it = [follower](const auto& noted) { return noted.first == follower; };
+    if (std::ranges::none_of(followers, is_it)) followers.emplace_back(follower, now);
+  }
+}
+
+std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, MonotonicTime now) {
+  if (proposed_.empty() || proposed_.front().index != index) return std::nullopt;
+  std::optional<PendingWrite> write(std::move(proposed_.front()));
+  proposed_.pop_front();
+  bytes_ -= write->bytes;
+  if (write->trace != nullptr) --traced_;
+  if (!write->reply) return std::nullopt;
+  write->times.committed = committed_at_;
+  NoteEnd(&*write, now);
+  return write;
+}
+
+void WriteQueue::Expire(MonotonicTime now) {
+  for (PendingWrite& write : proposed_) {
+    if (!write.reply || now < write.deadline) continue;
+    NoteEnd(&write, now);
+    std::exchange(write.reply, nullptr)(TooLateResponse(Effect::kUnknown));
+  }
+}
+
+void WriteQueue::FailProposed(const proto::Response& why) {
+  traced_ = 0;
+  logged_.clear();
+  for (const PendingWrite& write : proposed_) {
+    bytes_ -= write.bytes;
+    if (write.reply) write.reply(why);
+  }
+  proposed_.clear();
+}
+
+void WriteQueue::NoteEnd(PendingWrite* write, MonotonicTime now) {
+  while (!logged_.empty() && logged_.front().first < write->index) logged_.pop_front();
+  if (!logged_.empty()) write->times.logged = logged_.front().second;
+  write->times.ended = now;
+  if (write->trace != nullptr) write->trace->write = write->times;
+  RequestTimesListener* const listener = keeper_->times_listener();
+  if (listener != nullptr && write->kind == proto::Request::kWrite) {
+    listener->OnWrite(shard_, write->times);
+  }
+}
+
+}  // namespace ringfort::replica

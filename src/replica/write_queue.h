@@ -1,0 +1,88 @@
+// The writes of one replica that wait for their answers.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "replica/host.h"
+#include "replica/request.h"
+
+namespace ringfort::replica {
+
+/// A write that is in the log.
+struct PendingWrite {
+  LogIndex index = {};
+  std::size_t bytes = 0;
+  MonotonicTime deadline = kForever;
+  /// What was asked: the answer has another form for each.
+  proto::Request::BodyCase kind = proto::Request::BODY_NOT_SET;
+  /// The id that was drawn for the session that it opens; 0: the entry's index.
+  SessionId session = {};
+  /// How many operations it has; and the condition of each, where one has any.
+  int operations = 0;
+  std::vector<proto::Condition> conditions = {};
+  /// Empty once answered.
+  Reply reply;
+  WriteTimes times = {};
+  std::shared_ptr<RequestTrace> trace = nullptr;
+};
+
+/// A write waits for a turn, is proposed, and leaves when its entry is applied. All the while it
+/// counts against one bound of bytes. Lives on the replica's loop. A reply may add the next write.
+class WriteQueue {
+ public:
+  /// `keeper` hears how long writes took, and outlives this.
+  WriteQueue(ShardId shard, std::size_t bytes_max, Keeper* keeper)
+      : shard_(shard), bytes_max_(bytes_max), keeper_(keeper) {}
+
+  /// Refuses it with kOverloaded where too many bytes wait, and returns false.
+  bool Add(Request write);
+  /// Those that wait for a turn. Each is to come back by PutBack, Refuse or OnProposed.
+  [[nodiscard]] std::vector<Request> TakeUnproposed();
+  void PutBack(Request write) { unproposed_.push_back(std::move(write)); }
+  void Refuse(const Request& write, proto::Response why);
+  /// In the order of the log.
+  void OnProposed(PendingWrite write);
+
+  /// The own log is synced up to `index`.
+  void OnLogged(LogIndex index, MonotonicTime now);
+  /// That follower has the log up to `match`. Only traces need it.
+  void OnReplicated(NodeId follower, LogIndex match, MonotonicTime now);
+  /// What is applied next was found committed now.
+  void OnCommitted(MonotonicTime now) { committed_at_ = now; }
+  /// The write of that entry, to be answered. None: nobody waits for it here.
+  [[nodiscard]] std::optional<PendingWrite> TakeApplied(LogIndex index, MonotonicTime now);
+
+  /// Answers proposed writes whose deadline has passed [node.deadline].
+  void Expire(MonotonicTime now);
+  void FailProposed(const proto::Response& why);
+
+  [[nodiscard]] bool has_unproposed() const { return !unproposed_.empty(); }
+  [[nodiscard]] bool has_proposed() const { return !proposed_.empty(); }
+  [[nodiscard]] bool has_traced() const { return traced_ > 0; }
+  [[nodiscard]] bool empty() const { return unproposed_.empty() && proposed_.empty(); }
+
+ private:
+  /// It is about to be answered, or will not be in time.
+  void NoteEnd(PendingWrite* write, MonotonicTime now);
+
+  const ShardId shard_;
+  const std::size_t bytes_max_;
+  Keeper* const keeper_;
+  std::vector<Request> unproposed_;
+  /// By index. One that was answered at its deadline stays until its entry is applied.
+  std::deque<PendingWrite> proposed_;
+  /// Of both.
+  std::size_t bytes_ = 0;
+  /// How many of proposed_ have a trace.
+  std::size_t traced_ = 0;
+  /// Up to where the own log was synced, and when, as far as proposed_ needs it.
+  std::deque<std::pair<LogIndex, MonotonicTime>> logged_;
+  MonotonicTime committed_at_ = kNever;
+};
+
+}  // namespace ringfort::replica

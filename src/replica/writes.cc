@@ -1,0 +1,210 @@
+// A replica's writes, from the client's request to the proposal.
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "features/features.h"
+#include "raft/quorum.h"
+#include "replica/replica.h"
+#include "ringfort/disk.pb.h"
+#include "wire/message_size.h"
+#include "wire/status_codec.h"
+
+namespace ringfort::replica {
+namespace {
+
+bool Puts(const proto::Request& request) {
+  const auto& operations = request.write().operations();
+  return std::any_of(operations.begin(), operations.end(), [](const proto::Operation& operation) {
+    return operation.kind() == proto::Operation::PUT ||
+           operation.kind() == proto::Operation::INCREMENT ||
+           operation.kind() == proto::Operation::TOUCH;
+  });
+}
+
+Status TooManySessions(Duration wait) {
+  Status full(Code::kOverloaded,
+              "this connection, or its address, opens sessions in the shard too fast (keep one "
+              "session for each shard)");
+  return full.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait));
+}
+
+Status TooLarge(std::size_t bytes) {
+  return Status(Code::kTooLarge,
+                "the write takes " + std::to_string(bytes) +
+                    " bytes of log, and an entry may have " + std::to_string(wire::kEntryBytesMax) +
+                    " (write less at once)",
+                Effect::kNotApplied);
+}
+
+Status DiskFull(bool own, storage::DiskRoom room) {
+  const std::string whose =
+      own ? "the disk of the shard's primary is full"
+          : "the disks of so many of the shard's nodes are full that no majority takes more";
+  return Status(Code::kDiskFull, whose + (room == storage::DiskRoom::kFull
+                                              ? " (delete entries, or free space there)"
+                                              : ", even for deletes (free space there)"));
+}
+
+/// What the conditions want, by operation; empty where there is none.
+std::vector<proto::Condition> ConditionsOf(const proto::Write& write) {
+  std::vector<proto::Condition> conditions;
+  const auto& operations = write.operations();
+  if (std::ranges::any_of(operations, &proto::Operation::has_condition)) {
+    for (const proto::Operation& operation : operations) {
+      conditions.push_back(operation.condition());
+    }
+  }
+  return conditions;
+}
+
+/// What it takes to apply the write as it is meant.
+FeatureLevel LevelOf(const wire::Write& write) {
+  if (write.session == SessionId() || write.return_previous) return features::kLooseWrites;
+  const auto ranges =
+      std::ranges::count(write.operations, proto::Operation::DELETE_RANGE, &wire::Operation::kind);
+  return ranges > 0 ? features::kRangeDeletes : FeatureLevel();
+}
+
+}  // namespace
+
+void Replica::SubmitWrite(Request write) {
+  if (write.body.has_open_session()) {
+    const Duration wait = opening_rate_.Take(write.caller_left.get(), write.address, host_->Now());
+    if (wait > Duration(0)) return write.reply(wire::ErrorResponse(TooManySessions(wait)));
+  }
+  if (writes_.Add(std::move(write))) host_->Wake(this);
+}
+
+storage::DiskRoom Replica::Room() const {
+  using storage::DiskRoom;
+  const auto majority_has = [this](DiskRoom room) {
+    return raft::QuorumHolds(
+        raft_.members(), [this, room](ReplicaId id) { return host_->RoomOf(NodeOf(id)) <= room; });
+  };
+  const DiskRoom theirs = majority_has(DiskRoom::kEnough) ? DiskRoom::kEnough
+                          : majority_has(DiskRoom::kFull) ? DiskRoom::kFull
+                                                          : DiskRoom::kExhausted;
+  return std::max(theirs, host_->OwnRoom());
+}
+
+void Replica::StampTime(MonotonicTime now, wire::Command* command) {
+  command->level = features::kExpiry;
+  command->shard_time = clock_.Read(now, host_->ReadTimeOfDay(now));
+}
+
+wire::Command Replica::StampedCommand(MonotonicTime now) {
+  const auto passed = std::chrono::duration_cast<std::chrono::microseconds>(now - stamped_at_);
+  last_stamp_ = last_stamp_ + static_cast<std::uint64_t>(passed.count());
+  stamped_at_ += passed;
+  wire::Command command;
+  command.session_time_us = last_stamp_.value();
+  if (host_->feature_level() >= features::kExpiry) StampTime(now, &command);
+  return command;
+}
+
+SharedBytes Replica::MakeCommand(const Request& asked, wire::Command command, PendingWrite* write) {
+  const proto::Request& request = asked.body;
+  const FeatureLevel level = host_->feature_level();
+  const bool drawn = level >= features::kDrawnSessions;
+  if (drawn && !request.has_verify_shard()) {
+    command.level = std::max(command.level, features::kDrawnSessions);
+  }
+  if (request.has_write()) {
+    write->operations = request.write().operations_size();
+    write->conditions = ConditionsOf(request.write());
+    command.body = proto::Command::kWrite;
+    command.write = wire::ViewOf(request.write());
+    command.level = std::max(command.level, LevelOf(command.write));
+  } else if (request.has_open_session()) {
+    command.body = proto::Command::kOpenSession;
+    if (drawn) {
+      write->session = SessionId(host_->DrawSecret());
+      command.drawn_session = write->session;
+    }
+    if (level >= features::kOwnedSessions) {
+      command.level = features::kOwnedSessions;
+      command.session_owner = asked.owner;
+    }
+  } else if (request.has_verify_shard()) {
+    command.body = proto::Command::kVerify;
+  } else {
+    command.body = proto::Command::kKeepSession;
+    command.write.session = SessionId(request.keep_session().session());
+    command.write.first_unanswered = Sequence(request.keep_session().first_unanswered());
+  }
+  return wire::EncodeCommand(command);
+}
+
+std::optional<proto::Response> Replica::Refusal(const Request& request, storage::DiskRoom room,
+                                                MonotonicTime now) const {
+  if (request.IsOver(now)) return TooLateResponse(Effect::kNotApplied);
+  if (raft_.role() != raft::Role::kPrimary) return NotPrimary(Effect::kNotApplied);
+  if (apply_blocked_) {
+    Status soon(Code::kUnavailable,
+                "the data of the shard's primary are damaged, another is to lead (try again)",
+                Effect::kNotApplied);
+    return wire::ErrorResponse(soon.set_retry_after(std::chrono::milliseconds(50)));
+  }
+  if (room == storage::DiskRoom::kExhausted ||
+      (room == storage::DiskRoom::kFull && !request.makes_room && Puts(request.body))) {
+    return wire::ErrorResponse(DiskFull(host_->OwnRoom() == room, room));
+  }
+  return std::nullopt;
+}
+
+void Replica::ProposeWrites(MonotonicTime now) {
+  // While the role is handed over they wait: in a moment the successor is known.
+  if (!writes_.has_unproposed() || raft_.transferring_to()) return;
+  std::vector<Request> requests = writes_.TakeUnproposed();
+  std::vector<SharedBytes> commands;
+  commands.reserve(requests.size());
+  const LogIndex first = raft_.log().last_index() + 1;
+  std::optional<wire::Command> stamped;
+  const storage::DiskRoom room = Room();
+  std::size_t pass_bytes = 0;
+  for (Request& request : requests) {
+    if (pass_bytes > kPassBytesMax) {
+      writes_.PutBack(std::move(request));
+      continue;
+    }
+    PendingWrite write;
+    write.bytes = request.bytes;
+    write.deadline = request.deadline;
+    write.kind = request.body.body_case();
+    write.times.arrived = request.arrived;
+    write.times.proposed = now;
+    std::optional<proto::Response> refusal = Refusal(request, room, now);
+    SharedBytes command;
+    if (!refusal) {
+      if (request.body.has_write()) load_.CountWrite(request.body.write());
+      if (!stamped) stamped = StampedCommand(now);
+      command = MakeCommand(request, *stamped, &write);
+      // No client's write: those are within limits.h.
+      if (command.size() > wire::kEntryBytesMax)
+        refusal = wire::ErrorResponse(TooLarge(command.size()));
+    }
+    if (refusal) {
+      writes_.Refuse(request, *std::move(refusal));
+      continue;
+    }
+    pass_bytes += command.size();
+    write.index = first + commands.size();
+    commands.push_back(std::move(command));
+    write.reply = std::move(request.reply);
+    write.trace = std::move(request.trace);
+    writes_.OnProposed(std::move(write));
+  }
+  if (writes_.has_unproposed()) host_->Wake(this);
+  if (commands.empty()) return;
+  const std::optional<LogIndex> proposed = raft_.Propose(now, std::move(commands));
+  RF_CHECK(proposed == first);
+}
+
+void Replica::NoteFollowers(MonotonicTime now) {
+  for (const auto& [id, progress] : raft_.progress()) {
+    if (id != raft_.self()) writes_.OnReplicated(NodeOf(id), progress.match, now);
+  }
+}
+
+}  // namespace ringfort::replica
