@@ -73,6 +73,7 @@ class ClientSession final : public Connection::Handler,
   void OnPassedOver(std::uint64_t request_id) override;
   void OnClosed(const CloseReason& reason) override;
   void Send(std::uint64_t request_id, const proto::Response& response) override;
+  void Send(std::uint64_t request_id, const wire::GotEntry& got) override;
 
  private:
   struct InFlight {
@@ -91,6 +92,11 @@ class ClientSession final : public Connection::Handler,
   /// Looks for a client's place, but not often: that may be a look at all clients.
   bool Promote(MonotonicTime now);
   void TakeRequest(const wire::Frame& frame, MonotonicTime now);
+  /// False: it is none.
+  bool TakePointGet(const wire::Frame& frame);
+  /// What was taken goes to the node.
+  void HandOver();
+  [[nodiscard]] Caller caller() { return {shared_from_this(), caller_left_, address_, who_}; }
   /// Another token. One that is not taken changes nothing: the client hears it by the next request
   /// for which the old one is no good any more. Says why the connection ends, if it does.
   std::optional<CloseReason> TakeHello(const wire::Frame& frame);
@@ -98,7 +104,11 @@ class ClientSession final : public Connection::Handler,
   void TellOfToken() const;
   /// None when the client has as much in flight as it may.
   std::optional<std::uint64_t> Enter(const wire::Frame& frame, bool is_scan);
+  /// The number that the client gave the request. None: it is answered, or the client has left.
+  std::optional<std::uint64_t> Leave(std::uint64_t request_id);
   void Refuse(std::uint64_t client_request_id, const Status& why);
+  /// Of an answer that the connection has not taken.
+  void OnUnsent(Sent sent, std::uint64_t client_request_id, const proto::Response& response);
   /// There is no room for a large answer: a small one is sent all the same, instead of another an
   /// error.
   void SendLittle(std::uint64_t client_request_id, const proto::Response& response);
@@ -131,6 +141,7 @@ class ClientSession final : public Connection::Handler,
       std::make_shared<std::atomic<bool>>(false);
   /// Of the loop's thread; kept for its memory.
   std::vector<IncomingRequest> batch_;
+  wire::PointGets gets_;
 
   std::mutex mutex_;
   // With mutex_.
@@ -164,6 +175,7 @@ bool ClientSession::TakeWaiting() {
     if (frame.type == wire::FrameType::kGoodbye) {
       end = CloseReason{Kind::kOwner, {Code::kCancelled, "the client said goodbye"}};
     } else if (frame.type == wire::FrameType::kHello && who_ != nullptr) {
+      HandOver();  // What came before is judged by the token of before.
       end = TakeHello(frame);
     } else if (frame.type != wire::FrameType::kRequest) {
       end = UnexpectedFrame(frame.type, "a client");
@@ -173,12 +185,7 @@ bool ClientSession::TakeWaiting() {
       break;
     }
   }
-  if (!batch_.empty()) {
-    shared_->counters.requests.fetch_add(batch_.size(), std::memory_order_relaxed);
-    shared_->hooks.requests->OnRequests(batch_);
-    batch_.clear();
-    connection_->Flush();  // Most gets are answered by now.
-  }
+  HandOver();
   if (end) {
     connection_->SayGoodbye(*std::move(end));
     return true;
@@ -187,6 +194,15 @@ bool ClientSession::TakeWaiting() {
   if (!std::exchange(was_limited_, false)) return true;
   GoOnAfter(allowance_->WaitOfNext(now));  // To refuse costs nearly as much as to answer.
   return false;
+}
+
+void ClientSession::HandOver() {
+  if (batch_.empty() && gets_.empty()) return;
+  shared_->counters.requests.fetch_add(batch_.size() + gets_.size(), std::memory_order_relaxed);
+  if (!batch_.empty()) shared_->hooks.requests->OnRequests(batch_);
+  batch_.clear();
+  if (!gets_.empty()) shared_->hooks.requests->OnPointGets({caller(), std::exchange(gets_, {})});
+  connection_->Flush();  // Most gets are answered by now.
 }
 
 bool ClientSession::MayPass(const wire::Frame& request, MonotonicTime now) {
@@ -245,6 +261,7 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
                     limited.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait)));
     }
   }
+  if (!has_operators_place_ && TakePointGet(frame)) return;
   if (!wire::HasFewParts(frame.payload)) {
     Count(&shared_->counters.requests_unreadable);
     Refuse(frame.request_id,
@@ -282,10 +299,18 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
     return OnPassedOver(frame.request_id);
   }
   incoming.request_id = *ticket;
-  incoming.caller_left = caller_left_;
-  incoming.address = address_;
-  incoming.who = who_;
-  incoming.responder = shared_from_this();
+  static_cast<Caller&>(incoming) = caller();
+}
+
+bool ClientSession::TakePointGet(const wire::Frame& frame) {
+  const std::optional<wire::PointGet> get = wire::DecodePointGet(frame.payload);
+  if (!get) return false;
+  if (const std::optional<std::uint64_t> ticket = Enter(frame, /*is_scan=*/false)) {
+    gets_.Add(*ticket, *get);
+  } else {
+    OnPassedOver(frame.request_id);
+  }
+  return true;
 }
 
 bool ClientSession::Promote(MonotonicTime now) {
@@ -323,28 +348,42 @@ void ClientSession::Refuse(std::uint64_t client_request_id, const Status& why) {
   }
 }
 
-void ClientSession::Send(std::uint64_t request_id, const proto::Response& response) {
+std::optional<std::uint64_t> ClientSession::Leave(std::uint64_t request_id) {
   std::optional<InFlight> request;
   {
     const std::lock_guard lock(mutex_);
     request = in_flight_.Take(request_id);
-    if (!request) return;
+    if (!request) return std::nullopt;
     in_flight_bytes_ -= request->bytes;
     in_flight_memory_.Cover(in_flight_bytes_);
     if (in_flight_.size() == 0) place_->SetIdle(connection_->loop()->Now());
   }
   if (request->is_scan) allowance_->EndScan();
-  switch (connection_->Send(wire::FrameType::kResponse, request->client_request_id, response)) {
-    case Sent::kQueued:
-      if (has_limits_) allowance_->Charge(response.ByteSizeLong(), connection_->loop()->Now());
-      return;
-    case Sent::kClosed: return;
-    case Sent::kTooLarge:
-      Refuse(request->client_request_id,
-             {Code::kTooLarge, "the answer is over the limit of a frame; ask for less at once"});
-      return;
-    case Sent::kFull: SendLittle(request->client_request_id, response); return;
-  }
+  return request->client_request_id;
+}
+
+void ClientSession::Send(std::uint64_t request_id, const proto::Response& response) {
+  const std::optional<std::uint64_t> id = Leave(request_id);
+  if (!id) return;
+  const Sent sent = connection_->Send(wire::FrameType::kResponse, *id, response);
+  if (sent != Sent::kQueued) return OnUnsent(sent, *id, response);
+  if (has_limits_) allowance_->Charge(response.ByteSizeLong(), connection_->loop()->Now());
+}
+
+void ClientSession::Send(std::uint64_t request_id, const wire::GotEntry& got) {
+  const std::optional<std::uint64_t> id = Leave(request_id);
+  if (!id) return;
+  const Sent sent = connection_->Send(*id, got);
+  if (sent != Sent::kQueued) return OnUnsent(sent, *id, wire::ResponseOf(got));
+  if (has_limits_) allowance_->Charge(wire::ResponseBytes(got), connection_->loop()->Now());
+}
+
+void ClientSession::OnUnsent(Sent sent, std::uint64_t client_request_id,
+                             const proto::Response& response) {
+  if (sent == Sent::kFull) return SendLittle(client_request_id, response);
+  if (sent != Sent::kTooLarge) return;
+  Refuse(client_request_id,
+         {Code::kTooLarge, "the answer is over the limit of a frame; ask for less at once"});
 }
 
 // What a write led to must be told; what a read found may be asked for again.

@@ -268,38 +268,35 @@ void Connection::SetDeadline(Duration timeout, Status status) {
 
 // --- Writing -------------------------------------------------------------------------------------
 
-Sent Connection::Send(wire::FrameType type, std::uint64_t request_id,
-                      const google::protobuf::MessageLite& message) {
+template <typename Append>
+Sent Connection::Queue(const Append& append) {
   const std::lock_guard lock(mutex_);
   if (outbox_shut_) return Sent::kClosed;
-  const Sent sent = outbox_.Append(type, request_id, message);
+  const Sent sent = append();
   if (sent == Sent::kQueued) WakeWriter();
   return sent;
 }
 
+Sent Connection::Send(wire::FrameType type, std::uint64_t request_id,
+                      const google::protobuf::MessageLite& message) {
+  return Queue([&] { return outbox_.Append(type, request_id, message); });
+}
+
 Sent Connection::Send(wire::FrameType type, std::uint64_t request_id, ByteRope payload) {
-  const std::lock_guard lock(mutex_);
-  if (outbox_shut_) return Sent::kClosed;
-  const Sent sent = outbox_.Append(type, request_id, std::move(payload));
-  if (sent == Sent::kQueued) WakeWriter();
-  return sent;
+  return Queue([&] { return outbox_.Append(type, request_id, std::move(payload)); });
+}
+
+Sent Connection::Send(std::uint64_t request_id, const wire::GotEntry& got) {
+  return Queue([&] { return outbox_.Append(request_id, got); });
 }
 
 Sent Connection::SendReserved(wire::FrameType type, std::uint64_t request_id,
                               const google::protobuf::MessageLite& message) {
-  const std::lock_guard lock(mutex_);
-  if (outbox_shut_) return Sent::kClosed;
-  const Sent sent = outbox_.AppendReserved(type, request_id, message);
-  if (sent == Sent::kQueued) WakeWriter();
-  return sent;
+  return Queue([&] { return outbox_.AppendReserved(type, request_id, message); });
 }
 
 Sent Connection::SendEncoded(std::string_view frames) {
-  const std::lock_guard lock(mutex_);
-  if (outbox_shut_) return Sent::kClosed;
-  const Sent sent = outbox_.AppendEncoded(frames);
-  if (sent == Sent::kQueued) WakeWriter();
-  return sent;
+  return Queue([&] { return outbox_.AppendEncoded(frames); });
 }
 
 void Connection::WakeWriter() {

@@ -139,6 +139,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Sent Send(wire::FrameType type, std::uint64_t request_id,
             const google::protobuf::MessageLite& message);
   Sent Send(wire::FrameType type, std::uint64_t request_id, ByteRope payload);
+  Sent Send(std::uint64_t request_id, const wire::GotEntry& got);
   /// As Outbox::AppendReserved.
   Sent SendReserved(wire::FrameType type, std::uint64_t request_id,
                     const google::protobuf::MessageLite& message);
@@ -209,6 +210,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool Deliver();
   asio::awaitable<void> WaitUntilResumed();
 
+  /// Has `append()` add to the outbox, unless that is shut, and sees to it that it is written.
+  template <typename Append>
+  Sent Queue(const Append& append);
   /// Queues a flush if none is on its way. With mutex_.
   void WakeWriter();
   void StartWrite();

@@ -83,6 +83,15 @@ Sent Outbox::Append(wire::FrameType type, std::uint64_t request_id, ByteRope pay
   return Sent::kQueued;
 }
 
+Sent Outbox::Append(std::uint64_t request_id, const wire::GotEntry& got) {
+  const std::size_t bytes = wire::kFrameHeaderBytes + wire::ResponseBytes(got);
+  if (bytes > limits::kFrameMax) return Sent::kTooLarge;
+  if (IsFull(bytes)) return Sent::kFull;
+  wire::AppendResponseFrame(OpenChunk(), request_id, got);
+  appended_bytes_ += bytes;
+  return Sent::kQueued;
+}
+
 Sent Outbox::AppendEncoded(std::string_view frames) {
   if (IsFull(frames.size())) return Sent::kFull;
   OpenChunk()->append(frames);

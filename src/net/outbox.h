@@ -10,6 +10,7 @@
 #include "base/byte_budget.h"
 #include "base/byte_rope.h"
 #include "wire/frame.h"
+#include "wire/point_get.h"
 
 namespace ringfort::net {
 
@@ -46,6 +47,8 @@ class Outbox {
   Sent AppendReserved(wire::FrameType type, std::uint64_t request_id,
                       const google::protobuf::MessageLite& message);
   Sent Append(wire::FrameType type, std::uint64_t request_id, ByteRope payload);
+  /// The answer to a point get.
+  Sent Append(std::uint64_t request_id, const wire::GotEntry& got);
   /// Frames that were encoded before.
   Sent AppendEncoded(std::string_view frames);
 

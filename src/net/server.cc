@@ -18,6 +18,12 @@ constexpr Duration kPlacePause = std::chrono::milliseconds(10);
 
 }  // namespace
 
+void RequestHandler::OnPointGets(IncomingPointGets batch) {
+  std::vector<IncomingRequest> requests;
+  for (std::size_t i = 0; i < batch.gets.size(); ++i) requests.push_back(batch.Unpack(i));
+  OnRequests(requests);
+}
+
 Listener::Listener(std::vector<EventLoop*> loops, ListenerHooks hooks,
                    const ListenerOptions& options)
     : loops_(std::move(loops)), shared_(options, std::move(hooks)) {

@@ -26,6 +26,7 @@
 #include "net/places.h"
 #include "net/trust.h"
 #include "ringfort/client.pb.h"
+#include "wire/point_get.h"
 
 namespace ringfort::net {
 
@@ -37,28 +38,45 @@ class Responder {
   /// response over the frame limit goes out as a kTooLarge error, and one for which there is no
   /// room as a kOverloaded error.
   virtual void Send(std::uint64_t request_id, const proto::Response& response) = 0;
+  /// The same for a point get.
+  virtual void Send(std::uint64_t request_id, const wire::GotEntry& got) = 0;
 };
 
-struct IncomingRequest {
+/// Who asks.
+struct Caller {
   std::shared_ptr<Responder> responder;
-  /// Names the request to its responder; not the number that the client chose.
-  std::uint64_t request_id = 0;
-  proto::Request request;
   /// Of the connection; true once it has ended: nobody waits for the answer.
   std::shared_ptr<const std::atomic<bool>> caller_left;
   /// Equal for all connections from one address; of IPv6, from one network of 64 bits. Never 0.
   std::uint64_t address = 0;
-  /// Who asks; null: nobody has to say.
+  /// Null: nobody has to say who he is.
   std::shared_ptr<const auth::Identity> who;
+};
+
+struct IncomingRequest : Caller {
+  /// Names the request to its responder; not the number that the client chose.
+  std::uint64_t request_id = 0;
+  proto::Request request;
+};
+
+/// Their ids are as IncomingRequest::request_id.
+struct IncomingPointGets : Caller {
+  wire::PointGets gets;
+
+  [[nodiscard]] IncomingRequest Unpack(std::size_t i) const {
+    return {*this, gets.IdOf(i), wire::RequestOf(gets[i])};
+  }
 };
 
 class RequestHandler {
  public:
   virtual ~RequestHandler() = default;
-  /// What one read from one client brought; take from the batch by moving. Called on the loop of
-  /// the connection, so on several threads at a time. Must not block. Each request is to be
+  /// Requests of one client that came together; take from the batch by moving. Called on the loop
+  /// of the connection, so on several threads at a time. Must not block. Each request is to be
   /// answered.
   virtual void OnRequests(std::span<IncomingRequest> batch) = 0;
+  /// The same for its point gets, after the others. Unless it is overridden, they go to OnRequests.
+  virtual void OnPointGets(IncomingPointGets batch);
 };
 
 /// What decides over incoming peers and takes what they say: PeerLinks. All but control_loop() is

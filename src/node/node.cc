@@ -1,16 +1,10 @@
 #include "node/node.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "auth/identity.h"
-#include "auth/rights.h"
 #include "base/check.h"
 #include "node/gather.h"
-#include "node/request_check.h"
-#include "node/request_rights.h"
 #include "wire/id_codec.h"
-#include "wire/status_codec.h"
 
 namespace ringfort::node {
 namespace {
@@ -27,16 +21,6 @@ env::PeerIdentity SelfOf(const proto::Identity& identity, FeatureLevel knows) {
 
 Random SeededBy(const env::PeerIdentity& self) {
   return Random(self.incarnation.low ^ (self.incarnation.high * 31) ^ (self.boot.value() << 32));
-}
-
-/// [session.bounds]: by the name that he has proved, where he has.
-std::uint64_t OwnerOf(const Node::Incoming& incoming) {
-  return incoming.who == nullptr ? incoming.address : auth::NumberOf(*incoming.who);
-}
-
-const auth::Access& AccessOf(const MapHolder::Map& map) {
-  static const auth::Access kBeforeTheCluster;
-  return map == nullptr ? kBeforeTheCluster : map->access;
 }
 
 }  // namespace
@@ -174,110 +158,6 @@ void Node::OnLeads(ShardId shard, std::optional<Term> term, std::vector<NodeId> 
   }
   if (shard != replicas_.loops().meta_shard()) return;
   OnControl([this, term] { meta_->OnLeads(term); });
-}
-
-// Clients.
-
-Status Node::Check(const auth::Identity& who, auth::Right right) const {
-  return auth::Check(AccessOf(map()), who, right);
-}
-
-void Node::Handle(std::vector<Incoming> batch) {
-  const MonotonicTime now = Now();
-  const bool serving = serving_.load(std::memory_order_acquire);
-  using ForShards = std::vector<replica::Request>;
-  const LoopSet& loops = replicas_.loops();
-  std::vector<std::shared_ptr<ForShards>> by_loop(loops.size());
-  MapHolder::Map known;
-  std::chrono::system_clock::time_point time_of_day;
-  for (Incoming& incoming : batch) {
-    const proto::Request& request = incoming.request;
-    if (incoming.who != nullptr) {
-      if (known == nullptr) {
-        known = map();
-        time_of_day = services_.wall->Now();
-      }
-      const Status status = CheckRights(AccessOf(known), *incoming.who, request, time_of_day);
-      if (!status.ok()) {
-        denials_.Note(status.message(), now);
-        incoming.reply(wire::ErrorResponse(status));
-        continue;
-      }
-    }
-    if (request.has_get_node_status()) {
-      AnswerStatus(request.get_node_status(), std::move(incoming.reply));
-      continue;
-    }
-    if (!serving) {
-      incoming.reply(wire::ErrorResponse(Status(Code::kUnavailable, waiting_for_.Get())));
-      continue;
-    }
-    if (request.has_get_map()) {
-      incoming.reply(AnswerMap());
-      continue;
-    }
-    if (request.has_meta() || request.has_recover_shard() || request.has_discard_void()) {
-      auto asked = std::make_shared<Incoming>(std::move(incoming));
-      OnControl([this, asked] { HandleOperator(asked.get()); });
-      continue;
-    }
-    if (Status status = CheckShardRequest(request, loops.shards(), map_.level()); !status.ok()) {
-      incoming.reply(wire::ErrorResponse(status));
-      continue;
-    }
-    std::shared_ptr<ForShards>& requests = by_loop[loops.IndexOf(ShardId(request.shard()))];
-    if (requests == nullptr) {
-      requests = std::make_shared<ForShards>();
-      requests->reserve(batch.size() / loops.size());
-    }
-    const auto left = std::chrono::milliseconds(std::max(1U, request.timeout_ms()));
-    const std::uint64_t owner = request.has_open_session() ? OwnerOf(incoming) : 0;
-    requests->push_back({.body = std::move(incoming.request),
-                         .reply = std::move(incoming.reply),
-                         .deadline = now + left,
-                         .caller_left = std::move(incoming.caller_left),
-                         .address = incoming.address,
-                         .owner = owner,
-                         .arrived = incoming.arrived,
-                         .trace = std::move(incoming.trace)});
-  }
-  for (std::size_t i = 0; i < loops.size(); ++i) {
-    if (by_loop[i] == nullptr) continue;
-    loops.at(i).loop()->Dispatch([this, loop = &loops.at(i), requests = by_loop[i]] {
-      const MonotonicTime taken_at = loop->Now();
-      for (replica::Request& request : *requests) {
-        const ShardId shard(request.body.shard());
-        if (replica::Replica* replica = loop->Find(shard)) {
-          if (!replica->TryGet(&request, taken_at)) replica->Submit(std::move(request));
-          continue;
-        }
-        proto::Response response =
-            wire::ErrorResponse(Status(Code::kNotPrimary, "this node holds no copy of the shard"));
-        response.mutable_error()->set_primary_hint(map()->PreferredPrimary(shard).value());
-        request.reply(std::move(response));
-      }
-    });
-  }
-}
-
-void Node::HandleOperator(Incoming* asked) {
-  const ShardId shard(asked->request.shard());
-  if (asked->request.has_meta()) {
-    // Who has proved his name is called by that. A node asks for others, whom it names.
-    proto::MetaRequest* meta = asked->request.mutable_meta();
-    const auth::Identity* who = asked->who.get();
-    if (who != nullptr && (who->role != auth::Role::kNode || meta->who().empty())) {
-      meta->set_who(who->name);
-    }
-    meta_->Handle(std::move(*asked->request.mutable_meta()), asked->reply);
-  } else if (Status fresh = CheckGrantsAreFresh(asked->who.get(), meta_->map_confirmed_at(), Now());
-             !fresh.ok()) {
-    asked->reply(wire::ErrorResponse(fresh));
-  } else if (asked->request.has_recover_shard()) {
-    recovery_->Recover(shard, asked->request.recover_shard(), std::move(asked->reply));
-  } else {
-    recovery_->Discard(shard, asked->reply);
-  }
 }
 
 }  // namespace ringfort::node

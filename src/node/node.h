@@ -29,6 +29,7 @@
 #include "node/bootstrap.h"
 #include "node/graceful_shutdown.h"
 #include "node/identity_keeper.h"
+#include "node/incoming.h"
 #include "node/liveness.h"
 #include "node/log_compactor.h"
 #include "node/map_link.h"
@@ -85,18 +86,6 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   [[nodiscard]] bool is_old_copy() const { return old_copy_.load(); }
 
   using Reply = replica::Reply;
-  struct Incoming {
-    proto::Request request;
-    /// Called once, on any loop.
-    Reply reply;
-    /// As in replica::Request.
-    std::shared_ptr<const std::atomic<bool>> caller_left;
-    std::uint64_t address = 0;
-    /// Null: whoever reaches the node may do everything.
-    std::shared_ptr<const auth::Identity> who = nullptr;
-    MonotonicTime arrived = kNever;
-    std::shared_ptr<replica::RequestTrace> trace = nullptr;
-  };
   /// Whether somebody may do that here, as auth::Check. Any thread.
   [[nodiscard]] Status Check(const auth::Identity& who, auth::Right right) const;
   /// Somebody was refused before he came here: for the cluster's events. `why` names him, and holds
@@ -106,6 +95,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   void NoteToken(const std::string& what) { tokens_.Note(what, Now()); }
   /// Client requests, in a batch as they came. Any thread.
   void Handle(std::vector<Incoming> batch);
+  void HandleGets(const std::shared_ptr<IncomingGets>& batch);
 
   // env::TransportEvents
   void OnConnected(const env::PeerIdentity& peer, bool has_record) override;
@@ -173,6 +163,11 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
 
   /// On the control loop.
   void HandleOperator(Incoming* asked);
+  /// On the loop of their shards.
+  void AnswerGets(ShardLoop* loop, IncomingGets* batch, const std::vector<std::size_t>& places,
+                  MonotonicTime arrived);
+  /// The same loop.
+  void Submit(ShardLoop* loop, replica::Request request, MonotonicTime now);
 
   // answers.cc: what needs no shard.
   [[nodiscard]] proto::Response AnswerMap() const;

@@ -19,23 +19,28 @@ Status TooLarge(std::string_view what, std::size_t size, std::size_t limit) {
                                      " (make it smaller)");
 }
 
-Status CheckKey(const proto::Key& key, ShardId shard, std::uint32_t shards) {
-  if (key.shard_key().empty()) {
+Status CheckKey(std::string_view shard_key, std::string_view sort_key, ShardId shard,
+                std::uint32_t shards) {
+  if (shard_key.empty()) {
     return Status(Code::kInvalidArgument, "the shard key is empty (give at least one byte)");
   }
-  if (key.shard_key().size() > limits::kShardKeyMax) {
-    return TooLarge("the shard key", key.shard_key().size(), limits::kShardKeyMax);
+  if (shard_key.size() > limits::kShardKeyMax) {
+    return TooLarge("the shard key", shard_key.size(), limits::kShardKeyMax);
   }
-  if (key.sort_key().size() > limits::kSortKeyMax) {
-    return TooLarge("the sort key", key.sort_key().size(), limits::kSortKeyMax);
+  if (sort_key.size() > limits::kSortKeyMax) {
+    return TooLarge("the sort key", sort_key.size(), limits::kSortKeyMax);
   }
-  if (const ShardId own = ring::ShardOf(key.shard_key(), shards); own != shard) {
+  if (const ShardId own = ring::ShardOf(shard_key, shards); own != shard) {
     return Status(Code::kInvalidArgument,
                   "the request names shard " + std::to_string(shard.value()) +
                       " and a key of shard " + std::to_string(own.value()) +
                       " (the client's map is of another cluster, or the client is faulty)");
   }
   return Status::Ok();
+}
+
+Status CheckKey(const proto::Key& key, ShardId shard, std::uint32_t shards) {
+  return CheckKey(key.shard_key(), key.sort_key(), shard, shards);
 }
 
 Status CheckExpiry(const proto::Operation& operation, FeatureLevel level) {
@@ -163,9 +168,7 @@ Status CheckScan(const proto::Scan& scan, ShardId shard, std::uint32_t shards) {
     }
   }
   if (scan.whole_shard()) return Status::Ok();
-  proto::Key key;
-  key.set_shard_key(scan.shard_key());
-  return CheckKey(key, shard, shards);
+  return CheckKey(scan.shard_key(), {}, shard, shards);
 }
 
 }  // namespace
@@ -186,6 +189,10 @@ Status CheckShardRequest(const proto::Request& request, std::uint32_t shards, Fe
     default:
       return Status(Code::kUnsupported, "this node does not know the request (update the node)");
   }
+}
+
+bool IsValid(const wire::PointGet& get, std::uint32_t shards) {
+  return CheckKey(get.shard_key, get.sort_key, get.shard, shards).ok();
 }
 
 }  // namespace ringfort::node

@@ -6,6 +6,7 @@
 #include "base/ids.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
+#include "wire/point_get.h"
 
 namespace ringfort::node {
 
@@ -13,5 +14,7 @@ namespace ringfort::node {
 /// it names, and its map has `shards` shards and the feature level `level`. Else kTooLarge,
 /// kInvalidArgument or kUnsupported. Pure.
 Status CheckShardRequest(const proto::Request& request, std::uint32_t shards, FeatureLevel level);
+/// Whether that is ok for this request. `shards` is above 0.
+bool IsValid(const wire::PointGet& get, std::uint32_t shards);
 
 }  // namespace ringfort::node

@@ -1,5 +1,8 @@
 #include "node/request_rights.h"
 
+#include <array>
+#include <string_view>
+
 #include "auth/rights.h"
 
 namespace ringfort::node {
@@ -16,12 +19,25 @@ Status CheckWrite(const auth::Access& access, const auth::Identity& who,
   return auth::Check(access, who, Right::kWrite);
 }
 
-Status CheckGet(const auth::Access& access, const auth::Identity& who, const proto::Get& get) {
-  for (const proto::Key& key : get.keys()) {
-    const Status status = auth::CheckData(access, who, Right::kRead, key.shard_key());
+std::string_view ShardKeyOf(const proto::Key& key) {
+  return key.shard_key();
+}
+std::string_view ShardKeyOf(const wire::PointGet& get) {
+  return get.shard_key;
+}
+
+Status CheckGet(const auth::Access& access, const auth::Identity& who, const auto& keys) {
+  for (const auto& key : keys) {
+    const Status status = auth::CheckData(access, who, Right::kRead, ShardKeyOf(key));
     if (!status.ok()) return status;
   }
   return auth::Check(access, who, Right::kRead);
+}
+
+/// What holds for every request.
+Status CheckCaller(const auth::Identity& who, std::chrono::system_clock::time_point now) {
+  if (who.good_until > now) return Status::Ok();
+  return {Code::kUnauthenticated, "the time of " + who.name + "'s token is over (show another)"};
 }
 
 /// A node says only of itself that it is there.
@@ -38,14 +54,12 @@ Status CheckMeta(const auth::Access& access, const auth::Identity& who,
 
 Status CheckRights(const auth::Access& access, const auth::Identity& who,
                    const proto::Request& request, std::chrono::system_clock::time_point now) {
-  if (who.good_until <= now) {
-    return {Code::kUnauthenticated, "the time of " + who.name + "'s token is over (show another)"};
-  }
+  if (Status status = CheckCaller(who, now); !status.ok()) return status;
   switch (request.body_case()) {
     case proto::Request::kGetMap: return auth::Check(access, who, Right::kFind);
     case proto::Request::kOpenSession:
     case proto::Request::kKeepSession: return auth::Check(access, who, Right::kWrite);
-    case proto::Request::kGet: return CheckGet(access, who, request.get());
+    case proto::Request::kGet: return CheckGet(access, who, request.get().keys());
     case proto::Request::kWrite: return CheckWrite(access, who, request.write());
     case proto::Request::kScan: {
       // All keys of a shard are there for who may use every key.
@@ -58,6 +72,11 @@ Status CheckRights(const auth::Access& access, const auth::Identity& who,
     case proto::Request::kMeta: return CheckMeta(access, who, request.meta());
     default: return auth::Check(access, who, Right::kOperate);
   }
+}
+
+bool IsAllowed(const auth::Access& access, const auth::Identity& who, const wire::PointGet& get,
+               std::chrono::system_clock::time_point now) {
+  return CheckCaller(who, now).ok() && CheckGet(access, who, std::array{get}).ok();
 }
 
 Status CheckGrantsAreFresh(const auth::Identity* who, MonotonicTime meta_heard_at,

@@ -34,6 +34,12 @@ void LoadMeter::CountRead(const proto::Request& read) {
   if (!scan.whole_shard()) hot_keys_.Count(scan.shard_key());
 }
 
+void LoadMeter::CountRead(const wire::PointGet& get) {
+  ++totals_[kReads];
+  totals_[kBytesIn] += get.shard_key.size() + get.sort_key.size();
+  hot_keys_.Count(get.shard_key);
+}
+
 void LoadMeter::CountWrite(const proto::Write& write) {
   ++totals_[kWrites];
   for (const proto::Operation& operation : write.operations()) {
@@ -51,6 +57,11 @@ std::size_t LoadMeter::CountAnswer(const proto::Response& answer) {
     totals_[kBytesOut] += BytesOf(entry.key()) + entry.value().size();
   }
   return totals_[kBytesOut] - before;
+}
+
+std::size_t LoadMeter::CountAnswer(const wire::GotEntry& got) {
+  totals_[kBytesOut] += got.value.size();
+  return got.value.size();
 }
 
 void LoadMeter::Spend(Figure figure, Duration time, MonotonicTime now) {

@@ -10,6 +10,7 @@
 #include "base/time.h"
 #include "replica/hot_keys.h"
 #include "ringfort/client.pb.h"
+#include "wire/point_get.h"
 
 namespace ringfort::replica {
 
@@ -30,10 +31,12 @@ class LoadMeter {
 
   /// A Get or Scan that is answered from the data here.
   void CountRead(const proto::Request& read);
+  void CountRead(const wire::PointGet& get);
   /// A write that goes into the log here.
   void CountWrite(const proto::Write& write);
   /// The answer to a read. Returns its size in bytes.
   std::size_t CountAnswer(const proto::Response& answer);
+  std::size_t CountAnswer(const wire::GotEntry& got);
 
   /// The replica had the loop, or a thread of the pool, for so long, until `now`. Elapsed time, not
   /// time of a processor.

@@ -15,8 +15,8 @@ class LostData final : public storage::ShardData {
   /// `applied`: what the replica counts as applied, the base of its log.
   LostData(Status why, storage::Applied applied) : why_(std::move(why)), applied_(applied) {}
 
-  [[nodiscard]] Result<std::optional<std::string>> Get(std::string_view,
-                                                       storage::ReadDepth) const override {
+  [[nodiscard]] Result<bool> Read(std::string_view, storage::ReadDepth,
+                                  const TakeValue&) const override {
     return why_;
   }
   [[nodiscard]] Result<storage::RangePage> Range(const storage::RangeQuery&,

@@ -27,38 +27,33 @@ bool IsThere(const storage::Value& value, ReadTime* time) {
   return true;
 }
 
-void Fill(const storage::Value& value, const ReadTime& time, proto::Entry* entry) {
-  entry->set_found(true);
-  entry->set_version(value.version.value());
-  if (value.expires_at == ShardTime()) return;
+wire::GotEntry GotOf(const storage::Value& value, const ReadTime& time) {
+  wire::GotEntry got{value.version, value.user};
+  if (value.expires_at == ShardTime()) return got;
   // At least 1: it is there.
   const ShardTime now = std::max(time.applied, time.now);
   const std::uint64_t left_us = value.expires_at > now ? value.expires_at - now : 0;
-  entry->set_ttl_ms(left_us / 1000 + 1);
+  got.ttl_ms = left_us / 1000 + 1;
+  return got;
 }
 
 Status AnswerGet(const storage::ShardData& data, const proto::Get& get, storage::ReadDepth depth,
                  const std::function<bool()>& is_over, ReadTime* time, proto::Got* got) {
   got->mutable_entries()->Reserve(get.keys_size());
   std::size_t bytes = 0;
+  const TakeEntry add = [&bytes, got](const wire::GotEntry& entry) {
+    bytes += wire::ResponseBytes(entry);
+    if (bytes <= limits::kFrameMax) wire::FillEntry(entry, got->add_entries());
+  };
   for (const proto::Key& key : get.keys()) {
     const int done = got->entries_size();
     if (is_over && done > 0 && done % kKeysBetweenLooks == 0 && is_over()) return TooLate();
     const std::string raw_key = storage::EncodeDataKey(key.shard_key(), key.sort_key());
-    auto raw = data.Get(raw_key, depth);
-    if (!raw.ok()) return raw.status();
-    proto::Entry* entry = got->add_entries();
-    if (!raw->has_value()) continue;
-    bytes += (*raw)->size();
+    if (Status read = ReadEntry(data, raw_key, depth, time, add); !read.ok()) return read;
     if (bytes > limits::kFrameMax) {
       return Status(Code::kTooLarge,
                     "the values of the get are more than an answer holds (ask for fewer at once)");
     }
-    auto value = DecodeValueOf(raw_key, **raw);
-    if (!value.ok()) return value.status();
-    if (!IsThere(*value, time)) continue;
-    Fill(*value, *time, entry);
-    entry->set_value(value->user.data(), value->user.size());
   }
   return Status::Ok();
 }
@@ -100,9 +95,9 @@ Status FillPage(const storage::RangePage& found, bool keys_only, ReadTime* time,
     if (!IsThere(*value, time)) continue;
     auto key = storage::DecodeDataKey(raw.key);
     if (!key.ok()) return key.status();
+    if (keys_only) value->user = {};
     proto::Entry* entry = page->add_entries();
-    Fill(*value, *time, entry);
-    if (!keys_only) entry->set_value(value->user.data(), value->user.size());
+    wire::FillEntry(GotOf(*value, *time), entry);
     entry->mutable_key()->set_shard_key(std::move(key->shard_key));
     entry->mutable_key()->set_sort_key(std::move(key->sort_key));
   }
@@ -143,6 +138,20 @@ Result<storage::Value> DecodeValueOf(std::string_view raw_key, std::string_view 
   }
   return Status(value.status().code(),
                 value.status().message() + ", under the stored key 0x" + key);
+}
+
+Status ReadEntry(const storage::ShardData& data, std::string_view raw_key, storage::ReadDepth depth,
+                 ReadTime* time, const TakeEntry& take) {
+  Status decoded;
+  const auto decode = [&](std::string_view raw_value) {
+    const Result<storage::Value> value = DecodeValueOf(raw_key, raw_value);
+    if (value.ok()) return take(IsThere(*value, time) ? GotOf(*value, *time) : wire::GotEntry());
+    decoded = value.status();
+  };
+  const Result<bool> found = data.Read(raw_key, depth, std::cref(decode));
+  if (!found.ok()) return found.status();
+  if (!*found) take({});
+  return decoded;
 }
 
 Status AnswerRead(const storage::ShardData& data, const proto::Request& request,

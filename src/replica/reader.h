@@ -8,6 +8,7 @@
 #include "ringfort/status.h"
 #include "storage/encoding.h"
 #include "storage/shard_store.h"
+#include "wire/point_get.h"
 
 namespace ringfort::replica {
 
@@ -29,6 +30,12 @@ struct ReadTime {
 Status AnswerRead(const storage::ShardData& data, const proto::Request& request,
                   storage::ReadDepth depth, ReadTime* time, proto::Response* response,
                   const std::function<bool()>& is_over = nullptr);
+
+using TakeEntry = std::function<void(const wire::GotEntry&)>;
+/// One key of a get. Ok: `take` was called once, while the value lay where it is stored, and after
+/// `time` was told of it. Errors as of ShardData::Read and DecodeValueOf. Thread-safe.
+Status ReadEntry(const storage::ShardData& data, std::string_view raw_key, storage::ReadDepth depth,
+                 ReadTime* time, const TakeEntry& take);
 
 /// As storage::DecodeValue; an error names the key.
 Result<storage::Value> DecodeValueOf(std::string_view raw_key, std::string_view raw_value);

@@ -42,23 +42,42 @@ void Replica::SubmitRead(Request read) {
   } else {
     AnswerNow(std::move(read), begin);
   }
-  const MonotonicTime end = host_->Now();
-  load_.SpentOnLoop(end - begin, end);
+  NoteBusy(begin, host_->Now());
+}
+
+bool Replica::MayReadAtOnce(MonotonicTime now) const {
+  // Submit bounds those that wait.
+  if (stopped_ || apply_blocked_ || reads_in_pool_ > 0 || reads_.Has(ReadQueue::Wait::kTime)) {
+    return false;
+  }
+  if (answered_bytes_ > kAtOnceBytesMax) return false;
+  const std::optional<LogIndex> index = raft_.ReadByLease(now);
+  return index && raft_.applied() >= *index;
 }
 
 bool Replica::TryGet(Request* get, MonotonicTime now) {
-  if (!get->body.has_get() || FromAnyReplica(get->body)) return false;
-  // Submit bounds those that wait.
-  if (stopped_ || apply_blocked_ || reads_in_pool_ > 0 || reads_.Has(ReadQueue::Wait::kTime))
-    return false;
-  if (answered_bytes_ > kAtOnceBytesMax) return false;
-  const std::optional<LogIndex> index = raft_.ReadByLease(now);
-  if (!index || raft_.applied() < *index) return false;
+  if (!get->body.has_get() || FromAnyReplica(get->body) || !MayReadAtOnce(now)) return false;
   const MonotonicTime begin = host_->Now();
   AnswerNow(std::move(*get), now);
-  const MonotonicTime end = host_->Now();
-  load_.SpentOnLoop(end - begin, end);
+  NoteBusy(begin, host_->Now());
   return true;
+}
+
+void Replica::Get(const wire::PointGet& get, const ReadTimes& times, PointGetCaller* caller) {
+  const MonotonicTime now = times.began;
+  if (!MayReadAtOnce(now) || !raft_.MayVote()) return Submit(caller->Unpack());
+  load_.CountRead(get);
+  if (std::exchange(answered_at_, now) != now) answered_bytes_ = 0;
+  ReadTime time = TimeAt(now);
+  const auto answer = [&](const wire::GotEntry& got) {
+    if (time.is_behind) return;
+    answered_bytes_ += load_.CountAnswer(got);
+    caller->Answer(got);
+  };
+  const Status status = ReadEntry(*data_, storage::EncodeDataKey(get.shard_key, get.sort_key),
+                                  storage::ReadDepth::kMemory, &time, std::cref(answer));
+  if (!status.ok() || time.is_behind) return OnUnanswered(caller->Unpack(), status);
+  if (auto* const listener = host_->times_listener()) listener->OnRead(shard_, times);
 }
 
 void Replica::StartReads(MonotonicTime now) {
@@ -93,7 +112,10 @@ void Replica::FinishReads(MonotonicTime now) {
 }
 
 ReadTime Replica::TimeOf(const Request& read, MonotonicTime now) {
-  if (read.by_log_time) return {shard_time_, shard_time_};
+  return read.by_log_time ? ReadTime{shard_time_, shard_time_} : TimeAt(now);
+}
+
+ReadTime Replica::TimeAt(MonotonicTime now) {
   return {shard_time_, clock_.Read(now, host_->ReadTimeOfDay(now))};
 }
 
@@ -151,8 +173,7 @@ void Replica::AnswerNow(Request request, MonotonicTime now) {
   }
   load_.CountRead(request.body);
   // The loop has other clients.
-  if (answered_at_ != now) answered_bytes_ = 0;
-  answered_at_ = now;
+  if (std::exchange(answered_at_, now) != now) answered_bytes_ = 0;
   if (request.body.get().keys_size() > kKeysOnLoopMax || answered_bytes_ > kPassBytesMax) {
     return AnswerInPool(std::move(request));
   }
@@ -160,20 +181,20 @@ void Replica::AnswerNow(Request request, MonotonicTime now) {
   ReadTime time = TimeOf(request, now);
   const Status status =
       AnswerRead(*data_, request.body, storage::ReadDepth::kMemory, &time, &response);
-  if (status.ok() && time.is_behind) return AwaitTime(std::move(request));
-  if (status.ok()) {
-    answered_bytes_ += load_.CountAnswer(response);
-    // To look it up took no longer than to read the clock again would.
-    NoteEnd(request, {.began = now, .ended = now, .from_disk = false});
-    request.reply(std::move(response));
-    return;
-  }
+  if (!status.ok() || time.is_behind) return OnUnanswered(std::move(request), status);
+  answered_bytes_ += load_.CountAnswer(response);
+  // To look it up took no longer than to read the clock again would.
+  NoteEnd(request, {.began = now, .ended = now, .from_disk = false});
+  request.reply(std::move(response));
+}
+
+void Replica::OnUnanswered(Request read, const Status& status) {
+  if (status.ok()) return AwaitTime(std::move(read));
   // What memory tells of damage is not believed either.
   if (status.code() != Code::kUnavailable && status.code() != Code::kCorruption) {
-    request.reply(UnreadResponse(status));
-    return;
+    return read.reply(UnreadResponse(status));
   }
-  AnswerInPool(std::move(request));
+  AnswerInPool(std::move(read));
 }
 
 void Replica::AnswerInPool(Request request) {
@@ -223,9 +244,7 @@ proto::Response Replica::UnreadResponse(const Status& status) {
   if (status.code() != Code::kCorruption || raft_.BestSuccessor() == ReplicaId()) {
     return wire::ErrorResponse(status);
   }
-  Status soon(Code::kUnavailable,
-              "the data of the shard's primary are damaged, another is to lead (try again)");
-  return wire::ErrorResponse(soon.set_retry_after(std::chrono::milliseconds(50)));
+  return DamagedPrimaryResponse();
 }
 
 void Replica::NoteEnd(const Request& read, const ReadTimes& times) {

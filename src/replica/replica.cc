@@ -257,8 +257,7 @@ void Replica::ReadyPass(Effects* effects) {
   FinishBoundedReads(now);
   SendOutbox(effects);
   if (const MonotonicTime wake = raft_.next_wakeup(); wake > now) host_->WakeAt(this, wake);
-  const MonotonicTime end = host_->Now();
-  load_.SpentOnLoop(end - now, end);
+  NoteBusy(now, host_->Now());
 }
 
 void Replica::InPool(env::Task work, env::Task then, Pool pool, const void* asker) {

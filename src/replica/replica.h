@@ -90,6 +90,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Takes a get that has nothing to wait for, and needs no turn; false: it is for Submit. `now`
   /// was read after it had arrived: the lease is judged by it.
   bool TryGet(Request* get, MonotonicTime now);
+  /// Answers a get that is within the limits from memory, under the lease; else takes it as a
+  /// request. `times.began` is as `now` above. Who has the loop accounts for it by NoteBusy.
+  void Get(const wire::PointGet& get, const ReadTimes& times, PointGetCaller* caller);
+  void NoteBusy(MonotonicTime begin, MonotonicTime end) { load_.SpentOnLoop(end - begin, end); }
   void Receive(const env::PeerIdentity& from, const raft::Message& message, MonotonicTime now);
   void OnStored(std::uint64_t persist_id, MonotonicTime now);
   void Tick(MonotonicTime now);
@@ -264,11 +268,16 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // reads.cc
   void SubmitRead(Request read);
+  /// Whether a linearizable read that arrived before `now` has nothing to wait for.
+  [[nodiscard]] bool MayReadAtOnce(MonotonicTime now) const;
   void StartReads(MonotonicTime now);
   void FinishReads(MonotonicTime now);
   void AnswerNow(Request request, MonotonicTime now);
   void AnswerInPool(Request request);
+  [[nodiscard]] ReadTime TimeAt(MonotonicTime now);
   [[nodiscard]] ReadTime TimeOf(const Request& read, MonotonicTime now);
+  /// Memory gave no answer to the read: by an error, or, where `status` is ok, by ReadTime.
+  void OnUnanswered(Request read, const Status& status);
   /// The read has found what has expired by the clock alone.
   void AwaitTime(Request read);
   /// Moves the shard's time past what such reads have found.

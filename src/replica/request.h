@@ -16,6 +16,7 @@
 #include "replica/request_times.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
+#include "wire/point_get.h"
 #include "wire/status_codec.h"
 
 namespace ringfort::replica {
@@ -56,6 +57,16 @@ struct Request {
   }
 };
 
+/// Who has asked for a point get. Exactly one of the two is called.
+class PointGetCaller {
+ public:
+  virtual ~PointGetCaller() = default;
+  /// The value is good inside the call, which must not use the replica.
+  virtual void Answer(const wire::GotEntry& got) = 0;
+  /// It cannot be answered at once, and becomes a request like any other.
+  [[nodiscard]] virtual Request Unpack() = 0;
+};
+
 /// The answer to a request whose deadline has passed.
 inline proto::Response TooLateResponse(Effect effect) {
   return wire::ErrorResponse(
@@ -66,6 +77,14 @@ inline proto::Response TooLateResponse(Effect effect) {
 inline proto::Response OverloadedResponse(std::string why) {
   Status full(Code::kOverloaded, std::move(why));
   return wire::ErrorResponse(full.set_retry_after(std::chrono::milliseconds(20)));
+}
+
+/// The answer of a primary whose data are damaged, while it hands its role over.
+inline proto::Response DamagedPrimaryResponse() {
+  Status soon(Code::kUnavailable,
+              "the data of the shard's primary are damaged, another is to lead (try again)",
+              Effect::kNotApplied);
+  return wire::ErrorResponse(soon.set_retry_after(std::chrono::milliseconds(50)));
 }
 
 /// Leaves room for as many again, if they are few: a replica that falls idle keeps that.

@@ -140,12 +140,7 @@ std::optional<proto::Response> Replica::Refusal(const Request& request, storage:
                                                 MonotonicTime now) const {
   if (request.IsOver(now)) return TooLateResponse(Effect::kNotApplied);
   if (raft_.role() != raft::Role::kPrimary) return NotPrimary(Effect::kNotApplied);
-  if (apply_blocked_) {
-    Status soon(Code::kUnavailable,
-                "the data of the shard's primary are damaged, another is to lead (try again)",
-                Effect::kNotApplied);
-    return wire::ErrorResponse(soon.set_retry_after(std::chrono::milliseconds(50)));
-  }
+  if (apply_blocked_) return DamagedPrimaryResponse();
   if (room == storage::DiskRoom::kExhausted ||
       (room == storage::DiskRoom::kFull && !request.makes_room && Puts(request.body))) {
     return wire::ErrorResponse(DiskFull(host_->OwnRoom() == room, room));

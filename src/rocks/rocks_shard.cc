@@ -190,20 +190,20 @@ Result<Applied> RocksShard::ReadApplied(ShardPlace place, rocksdb::ReadTier tier
   return storage::DecodeApplied(raw);
 }
 
-Result<std::optional<std::string>> RocksShard::Get(std::string_view key, ReadDepth depth) const {
+Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeValue& take) const {
   {
     const std::lock_guard lock(mutex_);
     if (const auto* const recent = recent_.Find(key)) {
-      return std::optional<std::string>(recent->value);
+      if (recent->value) take(*recent->value);
+      return recent->value.has_value();
     }
   }
-  if (std::optional<std::string> row = rows_.Find(key)) return row;
+  if (rows_.Find(key, take)) return true;
   const RowCache::Moment moment = rows_.now();
-  std::string value;
-  rocksdb::PinnableSlice slice(&value);
+  rocksdb::PinnableSlice slice;
   const rocksdb::Status read =
       place_.db->Get(AtDepth(depth), place_.family, rocksdb::Slice(key.data(), key.size()), &slice);
-  if (read.IsNotFound()) return std::optional<std::string>();
+  if (read.IsNotFound()) return false;
   if (!read.ok()) return ReadStatus(read, "read from " + place_.family->GetName());
   // Of a table that is not open, kBlockCacheTier says "the key may exist": ok, and an empty value.
   // (DB::KeyMayExist tells the two apart, but not an error from an absent key.)
@@ -211,9 +211,10 @@ Result<std::optional<std::string>> RocksShard::Get(std::string_view key, ReadDep
     return Status(Code::kUnavailable,
                   "the table of " + place_.family->GetName() + " is not open (read from disk)");
   }
-  if (slice.IsPinned()) value.assign(slice.data(), slice.size());
+  const std::string_view value(slice.data(), slice.size());
   rows_.Offer(key, value, moment);
-  return std::optional<std::string>(std::move(value));
+  take(value);
+  return true;
 }
 
 Status RocksShard::DrainForRead(ReadDepth depth) const {

@@ -53,8 +53,8 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   static Result<std::unique_ptr<RocksShard>> Open(ShardPlace place);
   ~RocksShard() override;
 
-  [[nodiscard]] Result<std::optional<std::string>> Get(std::string_view key,
-                                                       storage::ReadDepth depth) const override;
+  [[nodiscard]] Result<bool> Read(std::string_view key, storage::ReadDepth depth,
+                                  const TakeValue& take) const override;
   [[nodiscard]] Result<storage::RangePage> Range(const storage::RangeQuery& query,
                                                  storage::ReadDepth depth) const override;
   [[nodiscard]] std::unique_ptr<storage::Cursor> OpenCursor() override;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <string>
 #include <utility>
 
 namespace ringfort::rocks {
@@ -41,13 +42,13 @@ void DeleteValue(const rocksdb::Slice& /*key*/, void* value) {
 RowCache::RowCache(std::shared_ptr<rocksdb::Cache> cache)
     : cache_(std::move(cache)), id_(cache_->NewId()) {}
 
-std::optional<std::string> RowCache::Find(std::string_view key) const {
-  if (!used_.load(std::memory_order_relaxed) || key.size() > kKeyBytesMax) return std::nullopt;
+bool RowCache::Find(std::string_view key, const storage::ShardData::TakeValue& take) const {
+  if (!used_.load(std::memory_order_relaxed) || key.size() > kKeyBytesMax) return false;
   rocksdb::Cache::Handle* const handle = cache_->Lookup(CacheKey(id_, key).slice());
-  if (handle == nullptr) return std::nullopt;
-  std::optional<std::string> value(*static_cast<const std::string*>(cache_->Value(handle)));
+  if (handle == nullptr) return false;
+  take(*static_cast<const std::string*>(cache_->Value(handle)));
   cache_->Release(handle);
-  return value;
+  return true;
 }
 
 void RowCache::Offer(std::string_view key, std::string_view value, Moment moment) {

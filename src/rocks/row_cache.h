@@ -6,8 +6,6 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
-#include <optional>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -27,8 +25,8 @@ class RowCache {
  public:
   explicit RowCache(std::shared_ptr<rocksdb::Cache> cache);
 
-  /// None: ask the data.
-  [[nodiscard]] std::optional<std::string> Find(std::string_view key) const;
+  /// False, and no call: ask the data.
+  [[nodiscard]] bool Find(std::string_view key, const storage::ShardData::TakeValue& take) const;
   /// Of the data at a moment: to be taken before they are read.
   using Moment = std::uint64_t;
   [[nodiscard]] Moment now() const { return writes_.load(std::memory_order_acquire); }

@@ -63,20 +63,23 @@ std::vector<proto::TraceStep> StepsOf(const TracedRequest& traced, NodeId self, 
   return steps;
 }
 
+// Drawn once for all that are passed over, since this is on the way of each request.
+bool RequestTraces::PassOver() {
+  if (options_.share <= 0) return true;
+  std::atomic<std::uint64_t>& to_pass = to_pass_.own();
+  const std::uint64_t left = to_pass.load(std::memory_order_relaxed);
+  if (left > 0) to_pass.store(left - 1, std::memory_order_relaxed);
+  return left > 0;
+}
+
 std::shared_ptr<TracedRequest> RequestTraces::Begin(const proto::Request& request, const char* kind,
                                                     MonotonicTime now) {
   const proto::TraceContext& context = request.trace();
   const bool is_asked = context.sampled() && context.trace_id().size() == kTraceIdBytes &&
                         context.parent_id().size() == kSpanIdBytes;
   if (!is_asked) {
-    if (options_.share <= 0) return nullptr;
-    // Drawn once for all that are passed over, since this is on the way of each request.
-    std::atomic<std::uint64_t>& to_pass = to_pass_.own();
-    if (const std::uint64_t left = to_pass.load(std::memory_order_relaxed); left > 0) {
-      to_pass.store(left - 1, std::memory_order_relaxed);
-      return nullptr;
-    }
-    to_pass.store(Draw(options_.share), std::memory_order_relaxed);
+    if (PassOver()) return nullptr;
+    to_pass_.own().store(Draw(options_.share), std::memory_order_relaxed);
     if (drawn_.Add(now) > kDrawnMax) return nullptr;
   }
   auto traced = std::make_shared<TracedRequest>();

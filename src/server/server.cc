@@ -442,37 +442,6 @@ net::LocalIdentity Server::Identity() const {
   return identity;
 }
 
-void Server::OnRequests(std::span<net::IncomingRequest> batch) {
-  std::vector<node::Node::Incoming> incoming;
-  incoming.reserve(batch.size());
-  const MonotonicTime begin = net::MonotonicNow();
-  for (net::IncomingRequest& request : batch) {
-    const RequestMeter::Kind kind = RequestMeter::KindOf(request.request);
-    const auto traced = traces_->Begin(request.request, RequestMeter::NameOf(kind), begin);
-    std::shared_ptr<replica::RequestTrace> times;
-    if (traced != nullptr) times = {traced, &traced->times};
-    incoming.push_back({std::move(request.request),
-                        [this, responder = std::move(request.responder), id = request.request_id,
-                         begin, kind, traced](const proto::Response& response) {
-                          const std::vector<proto::TraceStep> steps =
-                              traced == nullptr
-                                  ? std::vector<proto::TraceStep>()
-                                  : traces_->End(*traced, net::MonotonicNow(), response);
-                          if (steps.empty()) {
-                            responder->Send(id, response);
-                          } else {
-                            proto::Response told = response;
-                            told.mutable_trace()->Add(steps.begin(), steps.end());
-                            responder->Send(id, told);
-                          }
-                          meter_.Count(kind, net::MonotonicNow() - begin, response);
-                        },
-                        std::move(request.caller_left), request.address, std::move(request.who),
-                        begin, std::move(times)});
-  }
-  node_->Handle(std::move(incoming));
-}
-
 void Server::Say(const std::string& line, PerSecond* of_kind) {
   const std::uint32_t count = of_kind->Add(net::MonotonicNow());
   if (count > kEventLinesPerSecond + 1) return;

@@ -78,7 +78,14 @@ class Server final : private net::RequestHandler {
   [[nodiscard]] node::NodeOptions MakeNodeOptions(std::uint32_t shards) const;
   /// The last step of a stop, on a thread of the store that finds no room.
   [[noreturn]] void EndOnFullDisk();
+  // server_requests.cc
   void OnRequests(std::span<net::IncomingRequest> batch) override;
+  void OnPointGets(net::IncomingPointGets batch) override;
+  class Gets;
+  /// With an answer that is counted, and traced where that is wanted.
+  [[nodiscard]] node::Incoming ForNode(net::IncomingRequest&& request, MonotonicTime begin,
+                                       bool may_trace);
+  // server.cc
   void OnEvent(const std::string& line) { Say(line, &event_lines_); }
   /// A warning, unless there were many of its kind in this second. Thread-safe.
   static void Say(const std::string& line, PerSecond* of_kind);

@@ -18,7 +18,7 @@ Status Server::OpenHttp() {
   sources.status = [this](std::function<void(proto::NodeStatus)> done) {
     proto::Request request;
     request.mutable_get_node_status();
-    std::vector<node::Node::Incoming> asked;
+    std::vector<node::Incoming> asked;
     asked.push_back({std::move(request),
                      [done = std::move(done)](const proto::Response& response) {
                        done(response.node_status());

@@ -15,6 +15,37 @@ std::string AddressOf(NodeId node) {
   return "node-" + std::to_string(node.value()) + ":7000";
 }
 
+namespace {
+
+class OneGet final : public node::IncomingGets {
+ public:
+  OneGet(const wire::PointGet& get, node::Incoming incoming) : incoming_(std::move(incoming)) {
+    gets_.Add(0, get);
+  }
+  [[nodiscard]] const wire::PointGets& gets() const override { return gets_; }
+  [[nodiscard]] const auth::Identity* who() const override { return incoming_.who.get(); }
+  void Answer(std::size_t /*i*/, const wire::GotEntry& got) override {
+    incoming_.reply(wire::ResponseOf(got));
+  }
+  node::Incoming Unpack(std::size_t /*i*/) override { return std::move(incoming_); }
+
+ private:
+  wire::PointGets gets_;
+  node::Incoming incoming_;
+};
+
+}  // namespace
+
+void HandAsPortDoes(node::Node* node, node::Incoming incoming) {
+  const std::string bytes = incoming.request.has_get() ? incoming.request.SerializeAsString() : "";
+  if (const std::optional<wire::PointGet> get = wire::DecodePointGet(bytes)) {
+    return node->HandleGets(std::make_shared<OneGet>(*get, std::move(incoming)));
+  }
+  std::vector<node::Incoming> batch;
+  batch.push_back(std::move(incoming));
+  node->Handle(std::move(batch));
+}
+
 struct ClientDialer::Wire {
   Wire(ClientWorld world, const Process* process, Random random)
       : world(std::move(world)), process(process), random(random) {}
@@ -85,15 +116,15 @@ class Flight : public std::enable_shared_from_this<Flight> {
     auto lost = std::make_shared<Lost>(shared_from_this());
     wire_->world.events->At(wire_->world.events->now(), node_process_, "handle",
                             [node = listener.node, lost, this] {
-                              std::vector<node::Node::Incoming> batch(1);
-                              batch[0].request = std::move(request_);
-                              batch[0].address = wire_->process->who + 1;
-                              batch[0].reply = [lost, this](proto::Response response) {
+                              node::Incoming incoming;
+                              incoming.request = std::move(request_);
+                              incoming.address = wire_->process->who + 1;
+                              incoming.reply = [lost, this](proto::Response response) {
                                 RF_CHECK(!lost->answered) << "a request is answered twice";
                                 lost->answered = true;
                                 Return(std::move(response));
                               };
-                              node->Handle(std::move(batch));
+                              HandAsPortDoes(node, std::move(incoming));
                             });
   }
 

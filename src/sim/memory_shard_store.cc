@@ -164,14 +164,15 @@ class MemoryShardData : public storage::ShardData {
         flushed_(now_),
         applied_(AppliedIn(now_.map)) {}
 
-  [[nodiscard]] Result<std::optional<std::string>> Get(std::string_view key,
-                                                       ReadDepth depth) const override {
+  [[nodiscard]] Result<bool> Read(std::string_view key, ReadDepth depth,
+                                  const TakeValue& take) const override {
     const std::lock_guard lock(mutex_);
     if (Misses(depth)) return Missed();
     if (rot_.Has(key)) return Rot::Unreadable();
     const auto found = now_.map.find(key);
-    if (found == now_.map.end()) return std::optional<std::string>();
-    return std::optional<std::string>(found->second);
+    if (found == now_.map.end()) return false;
+    take(found->second);
+    return true;
   }
 
   [[nodiscard]] Result<RangePage> Range(const RangeQuery& query, ReadDepth depth) const override {

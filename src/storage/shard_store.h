@@ -100,10 +100,20 @@ class ShardData {
  public:
   virtual ~ShardData() = default;
 
-  /// The value; none when the key is absent. kUnavailable: not in memory, or an empty value, which
-  /// RocksDB cannot tell from that (depth kMemory only).
-  [[nodiscard]] virtual Result<std::optional<std::string>> Get(std::string_view key,
-                                                               ReadDepth depth) const = 0;
+  /// The value is good inside the call, which must not use these data: it may hold their lock.
+  using TakeValue = std::function<void(std::string_view value)>;
+  /// Shows the value where it lies. False, and no call, when the key is absent. kUnavailable: not
+  /// in memory, or an empty value, which RocksDB cannot tell from that (depth kMemory only).
+  [[nodiscard]] virtual Result<bool> Read(std::string_view key, ReadDepth depth,
+                                          const TakeValue& take) const = 0;
+  /// As Read, with a copy of the value.
+  [[nodiscard]] Result<std::optional<std::string>> Get(std::string_view key,
+                                                       ReadDepth depth) const {
+    std::optional<std::string> copy;
+    const Result<bool> found = Read(key, depth, [&copy](std::string_view value) { copy = value; });
+    if (!found.ok()) return found.status();
+    return copy;
+  }
   /// A page of a range, a consistent view of one moment. kUnavailable as for Get.
   [[nodiscard]] virtual Result<RangePage> Range(const RangeQuery& query, ReadDepth depth) const = 0;
 

@@ -127,7 +127,7 @@ std::uint32_t World::PrimaryOf(std::string_view shard_key) {
     const sim::Listener listener = machine(node).listener();
     if (listener.node == nullptr) continue;
     ++asked;
-    std::vector<node::Node::Incoming> batch(1);
+    std::vector<node::Incoming> batch(1);
     batch[0].request.mutable_get_node_status();
     batch[0].request.set_timeout_ms(1000);
     batch[0].reply = [&primary, answered, node, shard](const proto::Response& response) {

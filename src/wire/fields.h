@@ -1,5 +1,5 @@
-// Protobuf's encoding, read and written without its objects: for what every put passes. The files
-// in proto/ stay the definition, and tests compare with what protobuf itself makes of them.
+// Protobuf's encoding, read and written without its objects: for what every put or get passes. The
+// files in proto/ stay the definition, and tests compare with what protobuf itself makes of them.
 #pragma once
 
 #include <bit>

@@ -74,20 +74,26 @@ std::string_view FrameTypeName(FrameType type) {
   return "Unknown";
 }
 
-void AppendFrameHeader(std::string* out, FrameType type, std::uint64_t request_id,
-                       std::span<const std::string_view> payload) {
+void WriteFrameHeader(char* header, FrameType type, std::uint64_t request_id,
+                      std::span<const std::string_view> payload) {
   std::size_t bytes = 0;
   for (const std::string_view piece : payload) bytes += piece.size();
   RF_CHECK(bytes <= limits::kFrameMax - kFrameHeaderBytes) << "payload of " << bytes << " bytes";
-  const std::size_t begin = out->size();
-  out->append(kMagic);
-  AppendLittle<std::uint8_t>(out, kFrameVersion);
-  AppendLittle<std::uint8_t>(out, static_cast<std::uint8_t>(type));
-  AppendLittle<std::uint16_t>(out, 0);
-  AppendLittle<std::uint32_t>(out, static_cast<std::uint32_t>(bytes));
-  AppendLittle<std::uint32_t>(out, 0);
-  AppendLittle<std::uint64_t>(out, request_id);
-  AppendLittle<std::uint64_t>(out, Checksum(std::string_view(*out).substr(begin), payload));
+  kMagic.copy(header, kMagic.size());
+  StoreLittle<std::uint8_t>(header + kVersionAt, kFrameVersion);
+  StoreLittle(header + kTypeAt, static_cast<std::uint8_t>(type));
+  StoreLittle<std::uint16_t>(header + kFlagsAt, 0);
+  StoreLittle(header + kLengthAt, static_cast<std::uint32_t>(bytes));
+  StoreLittle<std::uint32_t>(header + kReservedAt, 0);
+  StoreLittle(header + kRequestIdAt, request_id);
+  StoreLittle(header + kChecksumAt, Checksum({header, kFrameHeaderBytes}, payload));
+}
+
+void AppendFrameHeader(std::string* out, FrameType type, std::uint64_t request_id,
+                       std::span<const std::string_view> payload) {
+  char header[kFrameHeaderBytes];
+  WriteFrameHeader(header, type, request_id, payload);
+  out->append(header, sizeof(header));
 }
 
 void AppendFrame(std::string* out, FrameType type, std::uint64_t request_id,
@@ -100,17 +106,9 @@ bool AppendFrame(std::string* out, FrameType type, std::uint64_t request_id,
                  const google::protobuf::MessageLite& message) {
   const std::size_t size = message.ByteSizeLong();
   if (size > limits::kFrameMax - kFrameHeaderBytes) return false;
-  // The payload goes to its place first, since the header holds its checksum; the header is made in
-  // a string short enough to need no allocation more than once a thread.
-  thread_local std::string header;
-  const std::size_t begin = out->size();
-  out->resize(begin + kFrameHeaderBytes + size);
-  const std::string_view payload(out->data() + begin + kFrameHeaderBytes, size);
-  message.SerializeWithCachedSizesToArray(
-      reinterpret_cast<std::uint8_t*>(out->data() + begin + kFrameHeaderBytes));
-  header.clear();
-  AppendFrameHeader(&header, type, request_id, {&payload, 1});
-  std::copy(header.begin(), header.end(), out->begin() + static_cast<std::ptrdiff_t>(begin));
+  AppendFilledFrame(out, type, request_id, size, [&message](char* begin) {
+    message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(begin));
+  });
   return true;
 }
 

@@ -9,7 +9,7 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
 
   foreach(test accounting addresses deadlines bad_input names malformed lost_directory old_copy damaged_data full_disk
                faulty_disk http_pages snapshot growth load load_figures many_tables memory polite_stop process recovery session_flood verify
-               cut_links trust)
+               cut_links loops trust)
     ringfort_test(integration_${test}
       SOURCES ${test}_test.cc
       LINKS ringfort_local_cluster ringfort_bench ringfort_net ringfort_wire
@@ -17,7 +17,7 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
   endforeach()
   # These mostly wait, and measure no time: they share the machine, unless a sanitizer needs all of it.
   if(NOT RINGFORT_SANITIZE)
-    foreach(test addresses bad_input damaged_data growth lost_directory many_tables old_copy recovery verify)
+    foreach(test addresses bad_input damaged_data growth loops lost_directory many_tables old_copy recovery verify)
       set_tests_properties(integration_${test} PROPERTIES RUN_SERIAL FALSE)
     endforeach()
   endif()

@@ -68,7 +68,7 @@ std::string HostilePeers::NextMessage() {
 void HostilePeers::MoveToNowhere(const SimulatedNode& node) {
   for (const auto& asked : *nodes_) {
     if (!asked->running()) continue;
-    std::vector<node::Node::Incoming> batch(1);
+    std::vector<node::Incoming> batch(1);
     proto::JoinCluster* join = batch[0].request.mutable_meta()->mutable_join();
     join->set_node(node.id().value());
     join->set_incarnation(wire::EncodeId(node.incarnation()));

@@ -95,7 +95,7 @@ void Operator::Ask(const proto::MetaRequest& request, OnReply on_reply) {
     if (!node->running()) continue;
     events_->At(events_->now(), node->process(), "operator's request",
                 [this, node = node.get(), request, on_reply] {
-                  std::vector<node::Node::Incoming> batch(1);
+                  std::vector<node::Incoming> batch(1);
                   *batch[0].request.mutable_meta() = request;
                   batch[0].request.set_timeout_ms(1000);
                   batch[0].reply = [this, on_reply](const proto::Response& response) {

@@ -84,7 +84,7 @@ std::optional<proto::Response> Recoveries::Ask(SimulatedNode* node, const proto:
   if (!node->running()) return std::nullopt;
   const auto answer = std::make_shared<std::optional<proto::Response>>();
   events_->At(events_->now(), node->process(), "operator's request", [node, request, answer] {
-    std::vector<node::Node::Incoming> batch(1);
+    std::vector<node::Incoming> batch(1);
     batch[0].request = request;
     batch[0].request.set_timeout_ms(60'000);
     batch[0].reply = [answer](const proto::Response& response) { *answer = response; };

@@ -100,7 +100,7 @@ void Stranger::Ask(std::uint32_t shard, proto::Request request, OnAnswer on_answ
   request.set_timeout_ms(1000);
   events_->At(events_->now(), node->process(), "handle",
               [node, request = std::move(request), on_answer = std::move(on_answer)]() mutable {
-                std::vector<node::Node::Incoming> batch(1);
+                std::vector<node::Incoming> batch(1);
                 batch[0].request = std::move(request);
                 batch[0].reply = std::move(on_answer);
                 node->node().Handle(std::move(batch));

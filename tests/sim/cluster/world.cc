@@ -378,7 +378,7 @@ void World::AwaitEqualReplicas() {
 void World::SayWhere() {
   for (const auto& node : nodes_) {
     if (!node->running()) continue;
-    std::vector<node::Node::Incoming> batch(1);
+    std::vector<node::Incoming> batch(1);
     batch[0].request.mutable_get_node_status();
     batch[0].request.set_timeout_ms(1000);
     batch[0].reply = [this, who = node->id().value()](const proto::Response& response) {

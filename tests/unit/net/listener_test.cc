@@ -134,7 +134,8 @@ TEST_F(ListenerTest, AClientWithManyConnectionsGetsOneShareOfALoop) {
   const auto modest = Client();
   Ask(modest.get(), 1);
   const auto earlier = requests_.held.Next();
-  earlier->responder->Send(earlier->request_id, {});  // Or TCP would hold the next ones back.
+  // Or TCP would hold the next ones back.
+  earlier->responder->Send(earlier->request_id, proto::Response());
   AnswerTo(1, modest.get());
   RunOn(&first_, [&] {  // All of it waits when the loop looks next.
     for (const auto& connection : greedy) Ask(connection.get(), 500);
@@ -175,6 +176,26 @@ TEST_F(ListenerTest, AnswersCountAgainstTheLimitOfBytes) {
   EXPECT_FALSE(AnswerTo(1, client.get()).has_error());
   Ask(client.get(), 1);
   EXPECT_EQ(wire::DecodeStatus(AnswerTo(1, client.get()).error()).code(), Code::kOverloaded);
+}
+
+TEST_F(ListenerTest, PointGetsAreBoundedAndChargedAsOtherRequestsAre) {
+  ListenerOptions options{.places = {}, .rate_limits = {.bytes_per_second = 1000}};
+  options.in_flight_max = 1;
+  Open(options);
+  const auto client = Client();
+  const proto::Request get = wire::RequestOf({.shard = {}, .shard_key = "a", .sort_key = "b"});
+  const auto overloaded = [&](std::uint64_t id) {
+    client->WriteFrame(FrameType::kRequest, id, get);
+    return wire::DecodeStatus(AnswerTo(id, client.get()).error()).code() == Code::kOverloaded;
+  };
+  client->WriteFrame(FrameType::kRequest, 1, get);
+  const auto request = requests_.held.Next();
+  EXPECT_EQ(request->request.SerializeAsString(), get.SerializeAsString());
+  EXPECT_TRUE(overloaded(2)) << "one is in flight";
+  const std::string value(100'000, 'v');
+  request->responder->Send(request->request_id, wire::GotEntry{LogIndex(7), value});
+  EXPECT_EQ(AnswerTo(1, client.get()).got().entries(0).value(), value);
+  EXPECT_TRUE(overloaded(3)) << "its answer has used the allowance up";
 }
 
 TEST_F(ListenerTest, AnswersComeBackInTheOrderInWhichTheyAreGiven) {

@@ -20,9 +20,9 @@ using testing::SizeIs;
 /// Only counts its flushes.
 class CountedData final : public storage::ShardData {
  public:
-  Result<std::optional<std::string>> Get(std::string_view /*key*/,
-                                         storage::ReadDepth /*depth*/) const override {
-    return std::optional<std::string>();
+  Result<bool> Read(std::string_view /*key*/, storage::ReadDepth /*depth*/,
+                    const TakeValue& /*take*/) const override {
+    return false;
   }
   Result<storage::RangePage> Range(const storage::RangeQuery& /*query*/,
                                    storage::ReadDepth /*depth*/) const override {

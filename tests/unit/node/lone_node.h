@@ -112,7 +112,7 @@ class LoneNodeTest : public testing::Test {
   }
 
   proto::NodeStatus OwnStatus() {
-    std::vector<Node::Incoming> requests(1);
+    std::vector<Incoming> requests(1);
     requests[0].request.mutable_get_node_status();
     std::optional<proto::NodeStatus> answer;
     requests[0].reply = [&](const proto::Response& response) { answer = response.node_status(); };

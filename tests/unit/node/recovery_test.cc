@@ -27,7 +27,7 @@ class NodeRecovery : public LoneNodeTest {
   std::optional<proto::Response> asked_;
   void AskToRecover(bool dry_run = false, bool accept_loss = false) {
     asked_.reset();
-    std::vector<Node::Incoming> requests(1);
+    std::vector<Incoming> requests(1);
     requests[0].request.set_shard(0);
     requests[0].request.mutable_recover_shard()->set_dry_run(dry_run);
     requests[0].request.mutable_recover_shard()->set_accept_loss(accept_loss);
@@ -217,7 +217,7 @@ TEST_F(NodeRecovery, AVoidReplicaStaysUntilItIsDiscarded) {
   EXPECT_THAT(OwnStatus().void_copies(), SizeIs(1));
   EXPECT_THAT(Generations(), ElementsAre(storage::Generation(1)));
 
-  std::vector<Node::Incoming> requests(1);
+  std::vector<Incoming> requests(1);
   requests[0].request.mutable_discard_void();
   std::optional<proto::Response> answer;
   requests[0].reply = [&](const proto::Response& response) { answer = response; };

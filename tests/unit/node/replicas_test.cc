@@ -327,7 +327,7 @@ TEST_F(SlowReads, DataAreDroppedOnlyWhenNobodyReadsThem) {
   };
   run();
   int answers = 0;
-  Node::Incoming read;
+  Incoming read;
   read.request.mutable_get()->set_consistency(proto::Get::ANY_REPLICA);
   std::string key = "a";
   while (ring::ShardOf(key, kShards) != ShardId(0)) key += "a";

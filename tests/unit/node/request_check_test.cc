@@ -217,5 +217,21 @@ TEST(RequestCheckTest, WhatIsNotForAShard) {
   EXPECT_EQ(Check(proto::Request()), Code::kUnsupported);
 }
 
+TEST(RequestCheck, APointGetIsJudgedAsItsRequestIs) {
+  int valid = 0;
+  for (const std::size_t size : {std::size_t{0}, limits::kShardKeyMax, limits::kShardKeyMax + 1}) {
+    for (const std::size_t sort_size : {limits::kSortKeyMax, limits::kSortKeyMax + 1}) {
+      const std::string shard_key = KeyOf(size);
+      const std::string sort_key = KeyOf(sort_size);
+      for (std::uint32_t shard = 0; shard <= kShards; ++shard) {
+        const wire::PointGet get{0, ShardId(shard), 1, shard_key, sort_key};
+        EXPECT_EQ(IsValid(get, kShards), CheckShardRequest(wire::RequestOf(get), kShards, {}).ok());
+        valid += IsValid(get, kShards) ? 1 : 0;
+      }
+    }
+  }
+  EXPECT_EQ(valid, 1);
+}
+
 }  // namespace
 }  // namespace ringfort::node

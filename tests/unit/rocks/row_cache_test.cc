@@ -36,11 +36,18 @@ class RowCacheTest : public testing::Test {
 
 using Row = std::optional<std::string>;
 
+Row RowOf(const RowCache& rows, std::string_view key) {
+  Row row;
+  const bool found = rows.Find(key, [&row](std::string_view value) { row = value; });
+  EXPECT_EQ(found, row.has_value());
+  return row;
+}
+
 TEST_F(RowCacheTest, GivesWhatItWasOffered) {
-  EXPECT_EQ(rows_.Find("a"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "a"), std::nullopt);
   Offer("a", "1", &rows_);
-  EXPECT_EQ(rows_.Find("a"), Row("1"));
-  EXPECT_EQ(rows_.Find("b"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "a"), Row("1"));
+  EXPECT_EQ(RowOf(rows_, "b"), std::nullopt);
 }
 
 TEST_F(RowCacheTest, AWriteTakesTheRowsPlace) {
@@ -58,22 +65,22 @@ TEST_F(RowCacheTest, AWriteTakesTheRowsPlace) {
   };
   {
     RowCache::Writing writing(&rows_, mutations);
-    EXPECT_EQ(rows_.Find("put"), std::nullopt) << "the data may have either by now";
+    EXPECT_EQ(RowOf(rows_, "put"), std::nullopt) << "the data may have either by now";
     writing.SetDone();
   }
-  EXPECT_EQ(rows_.Find("put"), Row("new"));
-  EXPECT_EQ(rows_.Find("deleted"), std::nullopt);
-  EXPECT_EQ(rows_.Find("put and deleted"), std::nullopt);
-  EXPECT_EQ(rows_.Find("deleted and put"), Row("new"));
-  EXPECT_EQ(rows_.Find("other"), Row("old"));
-  EXPECT_EQ(rows_.Find("never read"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "put"), Row("new"));
+  EXPECT_EQ(RowOf(rows_, "deleted"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "put and deleted"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "deleted and put"), Row("new"));
+  EXPECT_EQ(RowOf(rows_, "other"), Row("old"));
+  EXPECT_EQ(RowOf(rows_, "never read"), std::nullopt);
 }
 
 TEST_F(RowCacheTest, AWriteThatFailsLeavesNothingToBelieve) {
   Offer("a", "old", &rows_);
   const std::vector<Mutation> mutations = {{Kind::kPut, "a", "new"}};
   { const RowCache::Writing writing(&rows_, mutations); }
-  EXPECT_EQ(rows_.Find("a"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "a"), std::nullopt);
 }
 
 TEST_F(RowCacheTest, WhatWasReadBeforeAWriteOrDuringItIsNotTaken) {
@@ -88,24 +95,24 @@ TEST_F(RowCacheTest, WhatWasReadBeforeAWriteOrDuringItIsNotTaken) {
   }
   for (int i = 0; i < kOffers; ++i) rows_.Offer("a", "old", before);
   for (int i = 0; i < kOffers; ++i) rows_.Offer("a", "old", during);
-  EXPECT_EQ(rows_.Find("a"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "a"), std::nullopt);
 }
 
 TEST_F(RowCacheTest, ReplicasDoNotSeeEachOthersRows) {
   RowCache other(cache_);
   Offer("a", "1", &rows_);
-  EXPECT_EQ(other.Find("a"), std::nullopt);
+  EXPECT_EQ(RowOf(other, "a"), std::nullopt);
   Offer("12345678", "eight", &rows_);  // With the replica's number as long as the key of a block.
-  EXPECT_EQ(rows_.Find("12345678"), Row("eight"));
-  EXPECT_EQ(rows_.Find(std::string_view("12345678\0", 9)), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "12345678"), Row("eight"));
+  EXPECT_EQ(RowOf(rows_, std::string_view("12345678\0", 9)), std::nullopt);
 }
 
 TEST_F(RowCacheTest, WhatIsLargeIsLeftToTheData) {
   Offer("a", std::string(5000, 'v'), &rows_);
-  EXPECT_EQ(rows_.Find("a"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "a"), std::nullopt);
   const std::string long_key(300, 'k');
   Offer(long_key, "1", &rows_);
-  EXPECT_EQ(rows_.Find(long_key), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, long_key), std::nullopt);
   Offer("b", "1", &rows_);
   const std::vector<Mutation> mutations = {{Kind::kPut, "b", std::string(5000, 'v')},
                                            {Kind::kPut, long_key, "1"}};
@@ -113,7 +120,7 @@ TEST_F(RowCacheTest, WhatIsLargeIsLeftToTheData) {
     RowCache::Writing writing(&rows_, mutations);
     writing.SetDone();
   }
-  EXPECT_EQ(rows_.Find("b"), std::nullopt);
+  EXPECT_EQ(RowOf(rows_, "b"), std::nullopt);
 }
 
 // What one reader has seen, no later read takes back, whatever the threads do.

@@ -1,0 +1,49 @@
+// What clients ask, as a node takes it.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "auth/identity.h"
+#include "base/time.h"
+#include "replica/request.h"
+#include "ringfort/client.pb.h"
+#include "wire/point_get.h"
+
+namespace ringfort::node {
+
+struct Incoming {
+  proto::Request request;
+  /// Called once, on any loop.
+  replica::Reply reply;
+  /// As in replica::Request.
+  std::shared_ptr<const std::atomic<bool>> caller_left;
+  std::uint64_t address = 0;
+  /// Null: whoever reaches the node may do everything.
+  std::shared_ptr<const auth::Identity> who = nullptr;
+  MonotonicTime arrived = kNever;
+  std::shared_ptr<replica::RequestTrace> trace = nullptr;
+};
+
+/// Point gets of one connection that came together (decision 0039). Each is answered or unpacked,
+/// once. Thread-safe.
+class IncomingGets {
+ public:
+  virtual ~IncomingGets() = default;
+  [[nodiscard]] virtual const wire::PointGets& gets() const = 0;
+  /// As in Incoming.
+  [[nodiscard]] virtual const auth::Identity* who() const { return nullptr; }
+  [[nodiscard]] virtual bool has_left() const { return false; }
+
+  /// The value is good inside the call.
+  virtual void Answer(std::size_t i, const wire::GotEntry& got) = 0;
+  /// As a request like any other.
+  [[nodiscard]] virtual Incoming Unpack(std::size_t i) = 0;
+  /// The same if it is drawn for a trace; else none. Asked first, for each.
+  [[nodiscard]] virtual std::optional<Incoming> UnpackIfTraced(std::size_t /*i*/) { return {}; }
+};
+
+}  // namespace ringfort::node

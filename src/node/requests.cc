@@ -1,0 +1,209 @@
+// What clients ask: it is judged here, and goes to the loop of its shard.
+#include <algorithm>
+#include <utility>
+
+#include "auth/identity.h"
+#include "auth/rights.h"
+#include "node/node.h"
+#include "node/request_check.h"
+#include "node/request_rights.h"
+#include "wire/status_codec.h"
+
+namespace ringfort::node {
+namespace {
+
+/// [session.bounds]: by the name that he has proved, where he has.
+std::uint64_t OwnerOf(const Incoming& incoming) {
+  return incoming.who == nullptr ? incoming.address : auth::NumberOf(*incoming.who);
+}
+
+const auth::Access& AccessOf(const MapHolder::Map& map) {
+  static const auth::Access kBeforeTheCluster;
+  return map == nullptr ? kBeforeTheCluster : map->access;
+}
+
+MonotonicTime DeadlineOf(std::uint32_t timeout_ms, MonotonicTime arrived) {
+  return arrived + std::chrono::milliseconds(std::max(1U, timeout_ms));
+}
+
+replica::Request ForShard(Incoming&& incoming, MonotonicTime arrived) {
+  const MonotonicTime deadline = DeadlineOf(incoming.request.timeout_ms(), arrived);
+  const std::uint64_t owner = incoming.request.has_open_session() ? OwnerOf(incoming) : 0;
+  return {.body = std::move(incoming.request),
+          .reply = std::move(incoming.reply),
+          .deadline = deadline,
+          .caller_left = std::move(incoming.caller_left),
+          .address = incoming.address,
+          .owner = owner,
+          .arrived = incoming.arrived,
+          .trace = std::move(incoming.trace)};
+}
+
+/// One get of a batch, as its replica sees it.
+class OneOfBatch final : public replica::PointGetCaller {
+ public:
+  OneOfBatch(IncomingGets* batch, std::size_t place, MonotonicTime arrived)
+      : batch_(batch), place_(place), arrived_(arrived) {}
+  void Answer(const wire::GotEntry& got) override { batch_->Answer(place_, got); }
+  replica::Request Unpack() override { return ForShard(batch_->Unpack(place_), arrived_); }
+
+ private:
+  IncomingGets* const batch_;
+  const std::size_t place_;
+  const MonotonicTime arrived_;
+};
+
+}  // namespace
+
+Status Node::Check(const auth::Identity& who, auth::Right right) const {
+  return auth::Check(AccessOf(map()), who, right);
+}
+
+void Node::Handle(std::vector<Incoming> batch) {
+  const MonotonicTime now = Now();
+  const bool serving = serving_.load(std::memory_order_acquire);
+  using ForShards = std::vector<replica::Request>;
+  const LoopSet& loops = replicas_.loops();
+  std::vector<std::shared_ptr<ForShards>> by_loop(loops.size());
+  MapHolder::Map known;
+  std::chrono::system_clock::time_point time_of_day;
+  for (Incoming& incoming : batch) {
+    const proto::Request& request = incoming.request;
+    if (incoming.who != nullptr) {
+      if (known == nullptr) {
+        known = map();
+        time_of_day = services_.wall->Now();
+      }
+      const Status status = CheckRights(AccessOf(known), *incoming.who, request, time_of_day);
+      if (!status.ok()) {
+        denials_.Note(status.message(), now);
+        incoming.reply(wire::ErrorResponse(status));
+        continue;
+      }
+    }
+    if (request.has_get_node_status()) {
+      AnswerStatus(request.get_node_status(), std::move(incoming.reply));
+      continue;
+    }
+    if (!serving) {
+      incoming.reply(wire::ErrorResponse(Status(Code::kUnavailable, waiting_for_.Get())));
+      continue;
+    }
+    if (request.has_get_map()) {
+      incoming.reply(AnswerMap());
+      continue;
+    }
+    if (request.has_meta() || request.has_recover_shard() || request.has_discard_void()) {
+      auto asked = std::make_shared<Incoming>(std::move(incoming));
+      OnControl([this, asked] { HandleOperator(asked.get()); });
+      continue;
+    }
+    if (Status status = CheckShardRequest(request, loops.shards(), map_.level()); !status.ok()) {
+      incoming.reply(wire::ErrorResponse(status));
+      continue;
+    }
+    std::shared_ptr<ForShards>& requests = by_loop[loops.IndexOf(ShardId(request.shard()))];
+    if (requests == nullptr) {
+      requests = std::make_shared<ForShards>();
+      requests->reserve(batch.size() / loops.size());
+    }
+    requests->push_back(ForShard(std::move(incoming), now));
+  }
+  for (std::size_t i = 0; i < loops.size(); ++i) {
+    if (by_loop[i] == nullptr) continue;
+    loops.at(i).loop()->Dispatch([this, loop = &loops.at(i), requests = by_loop[i]] {
+      const MonotonicTime taken_at = loop->Now();
+      for (replica::Request& request : *requests) Submit(loop, std::move(request), taken_at);
+    });
+  }
+}
+
+void Node::Submit(ShardLoop* loop, replica::Request request, MonotonicTime now) {
+  const ShardId shard(request.body.shard());
+  if (replica::Replica* replica = loop->Find(shard)) {
+    if (!replica->TryGet(&request, now)) replica->Submit(std::move(request));
+    return;
+  }
+  proto::Response response =
+      wire::ErrorResponse(Status(Code::kNotPrimary, "this node holds no copy of the shard"));
+  response.mutable_error()->set_primary_hint(map()->PreferredPrimary(shard).value());
+  request.reply(std::move(response));
+}
+
+// It refuses nothing: a get with which anything is wrong goes the way of all requests.
+void Node::HandleGets(const std::shared_ptr<IncomingGets>& batch) {
+  const MonotonicTime now = Now();
+  const bool serving = serving_.load(std::memory_order_acquire);
+  const LoopSet& loops = replicas_.loops();
+  const wire::PointGets& gets = batch->gets();
+  const auth::Identity* const who = batch->who();
+  const MapHolder::Map known = who == nullptr ? nullptr : map();
+  const auto time_of_day =
+      who == nullptr ? std::chrono::system_clock::time_point() : services_.wall->Now();
+  std::vector<std::vector<std::size_t>> by_loop(serving ? loops.size() : 0);
+  std::vector<Incoming> others;
+  for (std::size_t i = 0; i < gets.size(); ++i) {
+    if (std::optional<Incoming> traced = batch->UnpackIfTraced(i)) {
+      others.push_back(*std::move(traced));
+      continue;
+    }
+    const wire::PointGet get = gets[i];
+    if (!serving || !IsValid(get, loops.shards()) ||
+        (who != nullptr && !IsAllowed(AccessOf(known), *who, get, time_of_day))) {
+      others.push_back(batch->Unpack(i));
+      continue;
+    }
+    std::vector<std::size_t>& places = by_loop[loops.IndexOf(get.shard)];
+    if (places.empty()) places.reserve(gets.size() / loops.size());
+    places.push_back(i);
+  }
+  if (!others.empty()) Handle(std::move(others));
+  for (std::size_t i = 0; i < by_loop.size(); ++i) {
+    if (by_loop[i].empty()) continue;
+    loops.at(i).loop()->Dispatch([this, loop = &loops.at(i), batch, places = std::move(by_loop[i]),
+                                  now] { AnswerGets(loop, batch.get(), places, now); });
+  }
+}
+
+void Node::AnswerGets(ShardLoop* loop, IncomingGets* batch, const std::vector<std::size_t>& places,
+                      MonotonicTime arrived) {
+  const MonotonicTime taken_at = loop->Now();
+  const replica::ReadTimes times{.arrived = arrived, .began = taken_at, .ended = taken_at};
+  MonotonicTime now = taken_at;
+  for (const std::size_t place : places) {
+    const wire::PointGet get = batch->gets()[place];
+    OneOfBatch caller(batch, place, arrived);
+    replica::Replica* const replica = loop->Find(get.shard);
+    if (replica == nullptr || taken_at >= DeadlineOf(get.timeout_ms, arrived) ||
+        batch->has_left()) {
+      Submit(loop, caller.Unpack(), taken_at);
+      now = loop->Now();
+      continue;
+    }
+    replica->Get(get, times, &caller);
+    const MonotonicTime began = std::exchange(now, loop->Now());
+    replica->NoteBusy(began, now);
+  }
+}
+
+void Node::HandleOperator(Incoming* asked) {
+  const ShardId shard(asked->request.shard());
+  if (asked->request.has_meta()) {
+    // Who has proved his name is called by that. A node asks for others, whom it names.
+    proto::MetaRequest* meta = asked->request.mutable_meta();
+    const auth::Identity* who = asked->who.get();
+    if (who != nullptr && (who->role != auth::Role::kNode || meta->who().empty())) {
+      meta->set_who(who->name);
+    }
+    meta_->Handle(std::move(*asked->request.mutable_meta()), asked->reply);
+  } else if (Status fresh = CheckGrantsAreFresh(asked->who.get(), meta_->map_confirmed_at(), Now());
+             !fresh.ok()) {
+    asked->reply(wire::ErrorResponse(fresh));
+  } else if (asked->request.has_recover_shard()) {
+    recovery_->Recover(shard, asked->request.recover_shard(), std::move(asked->reply));
+  } else {
+    recovery_->Discard(shard, asked->reply);
+  }
+}
+
+}  // namespace ringfort::node

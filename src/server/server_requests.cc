@@ -1,0 +1,82 @@
+// Between the port and the node: where requests are counted, timed and traced.
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "net/clocks.h"
+#include "server/server.h"
+
+namespace ringfort::server {
+
+class Server::Gets final : public node::IncomingGets {
+ public:
+  Gets(Server* server, net::IncomingPointGets batch) : server_(server), batch_(std::move(batch)) {}
+
+  [[nodiscard]] const wire::PointGets& gets() const override { return batch_.gets; }
+  [[nodiscard]] const auth::Identity* who() const override { return batch_.who.get(); }
+  [[nodiscard]] bool has_left() const override {
+    return batch_.caller_left->load(std::memory_order_relaxed);
+  }
+  void Answer(std::size_t i, const wire::GotEntry& got) override {
+    batch_.responder->Send(batch_.gets.IdOf(i), got);
+    server_->meter_.Count(RequestMeter::Kind::kGet, net::MonotonicNow() - begin_,
+                          proto::Response::default_instance());
+  }
+  node::Incoming Unpack(std::size_t i) override {
+    return server_->ForNode(batch_.Unpack(i), begin_, /*may_trace=*/false);
+  }
+  std::optional<node::Incoming> UnpackIfTraced(std::size_t i) override {
+    if (server_->traces_->PassOver()) return std::nullopt;
+    return server_->ForNode(batch_.Unpack(i), begin_, /*may_trace=*/true);
+  }
+
+ private:
+  Server* const server_;
+  const net::IncomingPointGets batch_;
+  const MonotonicTime begin_ = net::MonotonicNow();
+};
+
+void Server::OnPointGets(net::IncomingPointGets batch) {
+  node_->HandleGets(std::make_shared<Gets>(this, std::move(batch)));
+}
+
+void Server::OnRequests(std::span<net::IncomingRequest> batch) {
+  std::vector<node::Incoming> incoming;
+  incoming.reserve(batch.size());
+  const MonotonicTime begin = net::MonotonicNow();
+  for (net::IncomingRequest& one : batch) {
+    incoming.push_back(ForNode(std::move(one), begin, /*may_trace=*/true));
+  }
+  node_->Handle(std::move(incoming));
+}
+
+node::Incoming Server::ForNode(net::IncomingRequest&& request, MonotonicTime begin,
+                               bool may_trace) {
+  const RequestMeter::Kind kind = RequestMeter::KindOf(request.request);
+  const auto traced =
+      may_trace ? traces_->Begin(request.request, RequestMeter::NameOf(kind), begin) : nullptr;
+  std::shared_ptr<replica::RequestTrace> times;
+  if (traced != nullptr) times = {traced, &traced->times};
+  auto reply = [this, responder = std::move(request.responder), id = request.request_id, begin,
+                kind, traced](const proto::Response& response) {
+    std::vector<proto::TraceStep> steps;
+    if (traced != nullptr) steps = traces_->End(*traced, net::MonotonicNow(), response);
+    if (steps.empty()) {
+      responder->Send(id, response);
+    } else {
+      proto::Response told = response;
+      told.mutable_trace()->Add(steps.begin(), steps.end());
+      responder->Send(id, told);
+    }
+    meter_.Count(kind, net::MonotonicNow() - begin, response);
+  };
+  return {std::move(request.request),
+          std::move(reply),
+          std::move(request.caller_left),
+          request.address,
+          std::move(request.who),
+          begin,
+          std::move(times)};
+}
+
+}  // namespace ringfort::server
