@@ -8,7 +8,7 @@
 
 namespace ringfort::client {
 
-void Engine::OnAnswer(Call* call, Result<proto::Response> answer) {
+void Engine::OnAnswer(Call* call, Result<proto::Response>&& answer) {
   call->attempt_id = 0;
   Node* node = call->asked;
   if (call->trace != nullptr) NoteAttempt(call, answer.ok() ? &answer.value() : nullptr);
@@ -23,7 +23,7 @@ void Engine::OnAnswer(Call* call, Result<proto::Response> answer) {
     if (answer.value().has_error()) {
       OnError(call, answer.value().error());
     } else {
-      OnSuccess(call, std::move(answer).value());
+      OnSuccess(call, std::move(answer));
     }
   }
   ServeWaiting(node);
@@ -83,11 +83,11 @@ void Engine::OnRefused(Call* call, const Status& why) {
   Ask(call);
 }
 
-void Engine::OnSuccess(Call* call, proto::Response response) {
+void Engine::OnSuccess(Call* call, Result<proto::Response>&& answer) {
   Node* node = call->asked;
-  if (response.has_map()) {
+  if (answer->has_map()) {
     const MapVersion before = routing_.map().version;
-    if (Status taken = routing_.Adopt(response.map()); !taken.ok()) {
+    if (Status taken = routing_.Adopt(answer->map()); !taken.ok()) {
       call->last_error = {taken.code(), node->Name() + ": " + taken.message()};
       nodes_.Misled(node, call->last_error);
       return Ask(call);
@@ -99,7 +99,7 @@ void Engine::OnSuccess(Call* call, proto::Response response) {
   if (call->session != nullptr) {
     call->session->used = std::max(call->session->used, call->asked_at);
   }
-  Finish(call, std::move(response));
+  Finish(call, std::move(answer));
 }
 
 void Engine::OnNewMap() {

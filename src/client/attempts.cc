@@ -215,9 +215,9 @@ void Engine::Send(Call* call, Node* node) {
   MonotonicTime alarm = std::min(call->deadline, call->hedge_at);
   if (call->target != Call::Target::kNode) alarm = std::min(alarm, now + AttemptTimeout(*call));
   wheel_.Set(&call->alarm, alarm);
-  call->attempt_id = nodes_.Send(node, call->request, [this, call](Result<proto::Response> answer) {
-    OnAnswer(call, std::move(answer));
-  });
+  call->attempt_id = nodes_.Send(
+      node, call->request,
+      [this, call](Result<proto::Response>&& answer) { OnAnswer(call, std::move(answer)); });
 }
 
 Duration Engine::AttemptTimeout(const Call& call) const {

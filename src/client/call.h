@@ -28,7 +28,7 @@ struct Session;
 struct Call {
   /// A response without an error, or why there is none, with its effect (always kNotApplied for
   /// what is no write).
-  using Done = std::function<void(Result<proto::Response>)>;
+  using Done = std::function<void(Result<proto::Response>&&)>;
   enum class Target : std::uint8_t {
     kPrimary,      ///< Of the request's shard.
     kAnyReplica,   ///< Of the request's shard.

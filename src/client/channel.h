@@ -20,7 +20,7 @@ class Channel {
   /// An answer of the node (which may hold an error), or why there is none. Such a status says by
   /// its effect whether the node may have the request: kNotApplied when it certainly has not, else
   /// kUnknown; its message names the node's address.
-  using Done = std::function<void(Result<proto::Response>)>;
+  using Done = std::function<void(Result<proto::Response>&&)>;
   /// Of one request of this channel; 0 is none.
   using RequestId = std::uint64_t;
 

@@ -189,7 +189,7 @@ void Engine::Fail(Call* call, Status why) {
   Finish(call, std::move(why));
 }
 
-void Engine::Finish(Call* call, Result<proto::Response> result) {
+void Engine::Finish(Call* call, Result<proto::Response>&& result) {
   std::unique_ptr<Call> finished(call);
   wheel_.Clear(&call->alarm);
   call->active.Leave();

@@ -73,7 +73,7 @@ void Frontend::Start(std::unique_ptr<Call> call, std::size_t bytes, Call::Done d
   call->refuse_when_busy = options_.when_busy == WhenBusy::kRefuse;
   bytes += kCallBytes;
   if (Status status = Reserve(bytes); !status.ok()) return done(std::move(status));
-  call->done = [this, bytes, done = std::move(done)](Result<proto::Response> answer) {
+  call->done = [this, bytes, done = std::move(done)](Result<proto::Response>&& answer) {
     Release(bytes);
     done(std::move(answer));
   };
@@ -134,7 +134,7 @@ void Frontend::Get(const Key& key, const GetOptions& options, Callback<Result<Fo
   FillKey(key, get->add_keys());
   FillConsistency(options, get);
   Start(std::move(call), SizeOf(key),
-        [callback = std::move(callback)](Result<proto::Response> answer) {
+        [callback = std::move(callback)](Result<proto::Response>&& answer) {
           if (!answer.ok()) return callback(answer.status());
           proto::Response& response = *answer;
           if (response.got().entries_size() != 1) return callback(WrongAnswer("a get"));
@@ -236,7 +236,7 @@ void Frontend::Scan(std::string_view shard_key, const ScanRange& range, const Sc
   FillScan(shard_key, *bounds, range.reverse, options, &call->request);
   Start(std::move(call), shard_key.size(),
         [shard_key = std::string(shard_key), range,
-         callback = std::move(callback)](Result<proto::Response> answer) {
+         callback = std::move(callback)](Result<proto::Response>&& answer) {
           if (!answer.ok()) return callback(answer.status());
           callback(ToScanPage(shard_key, range, &*answer));
         });
@@ -258,7 +258,7 @@ void Frontend::ScanAll(std::string_view resume, const ScanOptions& options,
   FillScanAll(*position, options, &call->request);
   Start(std::move(call), resume.size(),
         [from = *std::move(position), shards = options_.shards,
-         callback = std::move(callback)](Result<proto::Response> answer) {
+         callback = std::move(callback)](Result<proto::Response>&& answer) {
           if (!answer.ok()) return callback(answer.status());
           callback(ToScanAllPage(from, shards, &*answer));
         });
@@ -498,14 +498,15 @@ std::unique_ptr<Call> Frontend::MakeMultiGetCall(const std::shared_ptr<MultiGetS
   }
   call->refuse_when_busy = options_.when_busy == WhenBusy::kRefuse;
   FillConsistency(state->options, get);
-  call->done = [this, state, places = std::move(places)](Result<proto::Response> answer) {
+  call->done = [this, state, places = std::move(places)](Result<proto::Response>&& answer) {
     OnMultiGetAnswer(state, places, std::move(answer));
   };
   return call;
 }
 
 void Frontend::OnMultiGetAnswer(const std::shared_ptr<MultiGetState>& state,
-                                std::vector<std::uint32_t> places, Result<proto::Response> answer) {
+                                std::vector<std::uint32_t> places,
+                                Result<proto::Response>&& answer) {
   if (!answer.ok() && answer.status().code() == Code::kTooLarge && places.size() > 1) {
     // The values together are more than one message holds: ask for each half.
     const auto middle = places.begin() + static_cast<std::ptrdiff_t>(places.size() / 2);

@@ -149,7 +149,7 @@ class Frontend {
   std::unique_ptr<Call> MakeMultiGetCall(const std::shared_ptr<MultiGetState>& state,
                                          std::vector<std::uint32_t> places);
   void OnMultiGetAnswer(const std::shared_ptr<MultiGetState>& state,
-                        std::vector<std::uint32_t> places, Result<proto::Response> answer);
+                        std::vector<std::uint32_t> places, Result<proto::Response>&& answer);
 
   // many_writes.cc
   void WriteMany(std::vector<Entry> entries, bool deletes, const CallOptions& options,

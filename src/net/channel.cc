@@ -200,7 +200,8 @@ void Channel::TakeReply(const wire::Frame& frame) {
 }
 
 void Channel::TakeResponse(const wire::Frame& frame) {
-  proto::Response response;
+  Result<proto::Response> answer{proto::Response()};
+  proto::Response& response = *answer;
   if (!response.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
     BreakOff({Code::kUnavailable, address_.ToString() +
                                       " sent a response that cannot be read; use programs of one "
@@ -211,7 +212,7 @@ void Channel::TakeResponse(const wire::Frame& frame) {
   if (response.error().code() == static_cast<std::uint32_t>(Code::kUnauthenticated)) token_.clear();
   // None: the call was cancelled meanwhile.
   std::optional<OneCall> call = calls_.Take(frame.request_id);
-  if (call) call->done(std::move(response));
+  if (call) call->done(std::move(answer));
 }
 
 void Channel::TakeGoodbye(const wire::Frame& frame) {

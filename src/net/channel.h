@@ -56,7 +56,7 @@ class Channel final : public Connection::Handler, public std::enable_shared_from
   /// A status where no response came; its effect is kNotApplied when the request has certainly not
   /// left this process, kUnknown otherwise (also for reads: the channel does not know what it
   /// carries). A response may hold an error of its own.
-  using Completion = std::function<void(Result<proto::Response>)>;
+  using Completion = std::function<void(Result<proto::Response>&&)>;
 
   /// `group` outlives the channel's connections: see Connection.
   Channel(EventLoop* loop, ConnectionGroup* group, Address address, Options options);

@@ -116,10 +116,10 @@ class NetDialer::Link {
     ++expected_;
     pending->net_call = channel_->Call(
         *pending->request,
-        [this, id](Result<proto::Response> answer) { OnDone(id, std::move(answer)); });
+        [this, id](Result<proto::Response>&& answer) { OnDone(id, std::move(answer)); });
   }
 
-  void OnDone(std::uint64_t id, Result<proto::Response> answer) {
+  void OnDone(std::uint64_t id, Result<proto::Response>&& answer) {
     --expected_;
     if (std::optional<Pending> pending = pending_.Take(id)) pending->done(std::move(answer));
     RetireIfDone();

@@ -40,9 +40,9 @@ DisturbedEngine::DisturbedEngine(World* world, ClientLoop* loop, client::Dialer*
 
 DisturbedEngine::~DisturbedEngine() {
   world_->Leave(&busy_);
-  for (const Answer& one : delayed_) {
+  for (Answer& one : delayed_) {
     loop_->Cancel(one.timer);
-    one.done(one.answer);
+    one.done(std::move(one.answer));
   }
 }
 
@@ -76,9 +76,9 @@ void DisturbedEngine::Delay(client::Call* call, Duration by) {
     }
     const auto place = delayed_.insert(delayed_.end(), {done, std::move(answer)});
     place->timer = loop_->RunAt(std::min(at, deadline), [this, place] {
-      const Answer one = std::move(*place);
+      Answer one = std::move(*place);
       delayed_.erase(place);
-      one.done(one.answer);
+      one.done(std::move(one.answer));
     });
   };
 }
