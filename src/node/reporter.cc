@@ -1,19 +1,39 @@
 #include "node/reporter.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "node/gather.h"
 
 namespace ringfort::node {
+namespace {
+
+/// Also at a replica that nobody asks, the mean of its load falls, and a compaction may meet
+/// damage.
+constexpr Duration kLookPauseMax = std::chrono::seconds(5);
+
+}  // namespace
 
 void Reporter::Answer(NodeId primary, const proto::MetaHeartbeat& heartbeat,
                       std::function<void(proto::NodeReport)> send) {
   if (looking_) return;
-  looking_ = true;
-  if (primary != primary_ || heartbeat.term() != term_) said_.clear();
+  const bool is_same = primary == primary_ && heartbeat.term() == term_;
+  if (!is_same) said_.clear();
   primary_ = primary;
   term_ = heartbeat.term();
   const bool adds = heartbeat.reported() != 0 && heartbeat.reported() == sequence_;
+  std::uint64_t activity = 0;
+  for (const ShardLoop* loop : loops_) activity += loop->activity();
+  const MonotonicTime now = control_->Now();
+  // A loop that hangs has no activity either: it holds the report up.
+  const bool is_idle =
+      activity == activity_ &&
+      std::ranges::none_of(loops_, [now](const ShardLoop* loop) { return loop->Hangs(now); });
+  if (is_same && adds && is_idle && now < looked_at_ + kLookPauseMax) return send(NextReport(adds));
+  looking_ = true;
+  looked_at_ = now;
+  activity_ = activity;
   Gather<Look>(control_, loops_, LookAt,
                [this, adds, send = std::move(send)](std::vector<Look> looks) {
                  looking_ = false;
@@ -47,19 +67,22 @@ void Reporter::Look::Add(Look other) {
   led.merge(std::move(other.led));
 }
 
-proto::NodeReport Reporter::Compare(Look look, bool adds) {
+proto::NodeReport Reporter::NextReport(bool adds) {
   proto::NodeReport report;
   report.set_term(term_);
-  report.set_replicas(look.replicas);
-  report.set_data_bytes(look.data_bytes);
-  report.set_load_ns(look.load_ns);
-  report.set_ready(look.ready);
-  if (adds) {
-    report.set_base(sequence_);
-  } else {
-    said_.clear();
-  }
+  report.set_replicas(totals_.replicas);
+  report.set_data_bytes(totals_.data_bytes);
+  report.set_load_ns(totals_.load_ns);
+  report.set_ready(totals_.ready);
+  if (adds) report.set_base(sequence_);
   report.set_sequence(++sequence_);
+  return report;
+}
+
+proto::NodeReport Reporter::Compare(Look look, bool adds) {
+  totals_ = static_cast<const Totals&>(look);
+  proto::NodeReport report = NextReport(adds);
+  if (!adds) said_.clear();
   std::map<ShardId, std::string> says;
   for (auto& [shard, led] : look.led) {
     std::string bytes = led.SerializeAsString();

@@ -24,26 +24,34 @@ class Reporter {
 
   /// Looks at all replicas and calls `send`, on the control loop, with what answers the heartbeat
   /// but for the node's own figures. One heartbeat at a time: another that comes meanwhile is not
-  /// answered.
+  /// answered. While nothing happens at any replica, it looks only every few seconds.
   void Answer(NodeId primary, const proto::MetaHeartbeat& heartbeat,
               std::function<void(proto::NodeReport)> send);
 
  private:
-  struct Look {
+  struct Totals {
     std::uint32_t replicas = 0;
     std::uint64_t data_bytes = 0;
     std::uint64_t load_ns = 0;
     bool ready = true;
+  };
+  struct Look : Totals {
     std::map<ShardId, proto::LedReport> led;
 
     void Add(Look other);
   };
   static Look LookAt(ShardLoop& loop);
+  /// The next one, without shards.
+  proto::NodeReport NextReport(bool adds);
   proto::NodeReport Compare(Look look, bool adds);
 
   env::Loop* const control_;
   const std::vector<ShardLoop*> loops_;
   bool looking_ = false;
+  /// Of the last look: when it began, the loops' activity before it, and what it found.
+  MonotonicTime looked_at_ = kNever;
+  std::uint64_t activity_ = 0;
+  Totals totals_;
   /// To whom the reports of now go.
   NodeId primary_;
   std::uint64_t term_ = 0;

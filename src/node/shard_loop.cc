@@ -65,6 +65,7 @@ void ShardLoop::Tick() {
   LookAtPeers(now);
   const std::vector<Slot*> active = std::exchange(active_, {});
   for (Slot* slot : active) {
+    NoteActivity();
     slot->active = false;
     if (slot->replica == nullptr) continue;
     Refresh(slot);
@@ -140,6 +141,7 @@ std::shared_ptr<const void> ShardLoop::TakeSnapshotSlot(NodeId to) {
 }
 
 void ShardLoop::Activate(Slot* slot) {
+  NoteActivity();
   if (slot->active) return;
   slot->active = true;
   active_.push_back(slot);
@@ -166,6 +168,7 @@ void ShardLoop::Add(std::shared_ptr<replica::Replica> replica) {
 std::shared_ptr<replica::Replica> ShardLoop::Remove(ShardId shard) {
   const auto found = slots_.find(shard);
   if (found == slots_.end() || found->second.replica == nullptr) return nullptr;
+  NoteActivity();
   Store();  // Before whatever else is written for the shard from now on.
   std::shared_ptr<replica::Replica> replica = std::exchange(found->second.replica, nullptr);
   replica->Stop();
@@ -183,6 +186,7 @@ ShardLoop::Slot* ShardLoop::SlotOf(const replica::Replica& replica) {
 replica::Replica* ShardLoop::Find(ShardId shard) {
   const auto found = slots_.find(shard);
   if (found == slots_.end() || found->second.replica == nullptr) return nullptr;
+  NoteActivity();
   Refresh(&found->second);
   return found->second.replica.get();
 }

@@ -120,6 +120,9 @@ class ShardLoop final : public replica::Host {
   /// Whether all its replicas are quiesced. Thread-safe.
   [[nodiscard]] bool is_idle() const { return idle_timer_ != 0; }
 
+  /// Grows whenever a replica is ticked, asked for, added or removed. Thread-safe.
+  [[nodiscard]] std::uint64_t activity() const { return activity_.load(std::memory_order_relaxed); }
+
   /// Begins to tick.
   void Start();
   void Add(std::shared_ptr<replica::Replica> replica);
@@ -264,6 +267,7 @@ class ShardLoop final : public replica::Host {
 
   /// Null when it was removed.
   Slot* SlotOf(const replica::Replica& replica);
+  void NoteActivity() { activity_.store(activity() + 1, std::memory_order_relaxed); }
   void Activate(Slot* slot);
   void ActivateAll();
   /// Gives the replica what heartbeats told since it was last given it.
@@ -318,6 +322,7 @@ class ShardLoop final : public replica::Host {
   bool pass_posted_ = false;
   bool stopped_ = false;
   std::atomic<std::int64_t> turned_at_ns_;
+  std::atomic<std::uint64_t> activity_ = 0;
 };
 
 }  // namespace ringfort::node

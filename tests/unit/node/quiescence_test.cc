@@ -2,6 +2,7 @@
 // since it fell silent and by nothing else [liveness.quiesce].
 #include <gtest/gtest.h>
 
+#include "node/reporter.h"
 #include "tests/unit/node/lone_loop.h"
 
 namespace ringfort::node {
@@ -124,6 +125,33 @@ TEST_F(QuiescedPrimary, StaysAPrimaryAndSilent) {
   Acks(60s, {2, 3});
   EXPECT_TRUE(world_.is_quiesced());
   EXPECT_EQ(world_.raft().role(), raft::Role::kPrimary);
+}
+
+TEST_F(QuiescedPrimary, IsLookedAtForAReportOnlyNowAndThenOrWhenSomethingHappens) {
+  Reporter reporter(&world_.loop(), {&world_.shards()});
+  proto::NodeReport report;
+  // Whether it has asked the loop.
+  const auto looks = [&] {
+    proto::MetaHeartbeat heartbeat;
+    heartbeat.set_reported(report.sequence());
+    reporter.Answer(NodeId(2), heartbeat,
+                    [&](proto::NodeReport next) { report = std::move(next); });
+    const bool waits = report.sequence() == heartbeat.reported();
+    world_.loop().RunTasks();
+    EXPECT_EQ(report.base(), heartbeat.reported());
+    EXPECT_EQ(report.replicas(), 1U);
+    return waits;
+  };
+  EXPECT_TRUE(looks());
+  EXPECT_EQ(report.led_size(), 1);
+  Acks(4s, {2, 3});
+  EXPECT_FALSE(looks());
+  EXPECT_EQ(report.led_size() + report.no_longer_led_size(), 0);
+  Acks(1s, {2, 3});
+  EXPECT_TRUE(looks());
+  Acks(2s, {});
+  EXPECT_TRUE(looks());
+  EXPECT_EQ(report.no_longer_led_size(), 1) << "it has stepped down";
 }
 
 TEST_F(QuiescedPrimary, AReadIsServedByTheNewestAcknowledgementThatCounts) {
