@@ -147,7 +147,10 @@ void Replica::Tick(MonotonicTime now) {
       raft_.applicable() > raft_.applied() && !applying_in_pool_ && !apply_blocked_;
   apply_due_ = apply_due_ || applies;
   // They waited for a transfer that may be over, or for an answer that may never come.
-  if (writes_.has_unproposed() || reads_.Has(ReadQueue::Wait::kAgeProof)) host_->Wake(this);
+  if (writes_.has_unproposed() || reads_.Has(ReadQueue::Wait::kTime) ||
+      reads_.Has(ReadQueue::Wait::kAgeProof)) {
+    host_->Wake(this);
+  }
   AskWhetherMember(now);
   NoticeDamage();
   ContinueRepair(now);

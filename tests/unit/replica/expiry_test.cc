@@ -177,6 +177,29 @@ TEST_F(PrimaryOfEntriesThatEnd, MovesTheShardsTimeBeforeItCallsAnEntryGone) {
   EXPECT_FALSE(again->response.got().entries(0).found());
 }
 
+TEST_F(PrimaryOfEntriesThatEnd, AReadThatWaitedForATransferGoesOnWhenThatFails) {
+  AskPut("a", 100);
+  for (int i = 0; i < 8; ++i) {  // Until nothing is left to tell the followers.
+    for (const std::uint32_t node : {2, 3}) world_.Acknowledge(node);
+    world_.Pass(milliseconds(20));
+  }
+  Lease();
+  int answers = 0;
+  Request get{.body = GetRequest("a"), .reply = [&answers](const proto::Response&) { ++answers; }};
+  ASSERT_TRUE(world_.replica().TryGet(&get, world_.Now()));
+  ASSERT_TRUE(world_.replica().TransferTo(NodeId(2), world_.Now()).ok());
+  world_.Settle();
+  const LogIndex before = world_.replica().raft().log().last_index();
+  world_.replica().OnNodeDown(NodeId(2), world_.Now());
+  world_.Pass(milliseconds(20));
+  ASSERT_FALSE(world_.replica().raft().transferring_to());
+  ASSERT_EQ(world_.replica().raft().log().last_index(), before + 1) << "the time is to move";
+  world_.Settle();
+  world_.Acknowledge(3);
+  world_.Settle();
+  EXPECT_EQ(answers, 1);
+}
+
 TEST_F(PrimaryOfEntriesThatEnd, APauseWithinATurnCountsOnce) {
   AskPut("a", 1000);
   Lease();
