@@ -127,6 +127,7 @@ Status DataDir::LoadIdentity(NodeId node, const std::string& cluster_name) {
     identity_.set_node(node.value());
     identity_.set_incarnation(wire::EncodeId(incarnation_));
     identity_.set_cluster_name(cluster_name);
+    identity_.set_protected_by_default(true);
     return Save(identity_.SerializeAsString());
   }
   if (!identity_.ParseFromString(**stored)) {

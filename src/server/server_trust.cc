@@ -70,16 +70,30 @@ Status Server::CheckProtection() {
     LOG(WARNING) << "the node runs as root, and needs no privilege (give it a user of its own)";
   }
   is_open_ = !*local && trust_.keyring == nullptr;  // A secret keeps out no client.
-  if (!is_open_) return Status::Ok();
-  const std::string what = "whoever reaches " + listen_ + " could read and change everything there";
-  const std::string advice =
-      "give the node a certificate: ringfortctl certs init, then --tls=DIR; or only --insecure, "
-      "where nobody else can reach it";
-  // One that was made before goes on as it was.
-  if (!flags_.insecure && trust_.secret == nullptr && !dir_->identity().has_record()) {
-    return {Code::kInvalidArgument, what + " (" + advice + ")"};
+  std::string what;
+  if (is_open_) {
+    what = "whoever reaches " + listen_ + " could read and change everything there";
+  } else if (trust_.keyring == nullptr && !http_listen_.empty()) {
+    // An address that is none is named when the pages are opened.
+    const Result<bool> local_pages = net::IsLocalOnly(http_listen_);
+    if (local_pages.ok() && !*local_pages) {
+      what = "whoever reaches " + http_listen_ + " could see how the cluster is";
+    }
   }
-  LOG(WARNING) << what << " (" << advice << ")";
+  if (what.empty()) {
+    if (flags_.insecure)
+      LOG(WARNING) << "--insecure: this node would also start without protection (leave it out)";
+    return Status::Ok();
+  }
+  what +=
+      " (give the node a certificate: ringfortctl certs init, then --tls=DIR; or only --insecure, "
+      "where nobody else can reach it)";
+  const proto::Identity& identity = dir_->identity();
+  const bool was_made_before = identity.has_record() && !identity.protected_by_default();
+  if (!flags_.insecure && trust_.secret == nullptr && !was_made_before) {
+    return {Code::kInvalidArgument, what};
+  }
+  LOG(WARNING) << what;
   return Status::Ok();
 }
 

@@ -46,6 +46,7 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
   for (Sample& sample : LevelFour()) known.emplace(sample.name, std::move(sample));
   for (Sample& sample : LevelFive()) known.emplace(sample.name, std::move(sample));
   for (Sample& sample : AddedToLevelFive()) known.emplace(sample.name, std::move(sample));
+  for (Sample& sample : AddedAgainToLevelFive()) known.emplace(sample.name, std::move(sample));
   int releases = 0;
   for (const auto& release : std::filesystem::directory_iterator(kGolden)) {
     if (!std::filesystem::exists(release.path() / "formats.txt")) continue;
@@ -57,7 +58,7 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
       EXPECT_TRUE(status.ok()) << release.path() << ": " << name << ": " << status.ToString();
     }
   }
-  EXPECT_EQ(releases, 7);
+  EXPECT_EQ(releases, 8);
 }
 
 TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {
@@ -73,6 +74,10 @@ TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {
   for (const Sample& sample : LevelFive()) EXPECT_EQ(sample.bytes, sixth.at(sample.name));
   const std::map<std::string, std::string> added = Read(kGolden / "0.6.1" / "formats.txt");
   for (const Sample& sample : AddedToLevelFive()) EXPECT_EQ(sample.bytes, added.at(sample.name));
+  const std::map<std::string, std::string> again = Read(kGolden / "0.6.2" / "formats.txt");
+  for (const Sample& sample : AddedAgainToLevelFive()) {
+    EXPECT_EQ(sample.bytes, again.at(sample.name));
+  }
 }
 
 // Until the level is raised, nodes of the first release read what this one writes.

@@ -956,6 +956,14 @@ std::vector<Sample> AddedToLevelFive() {
   return samples;
 }
 
+std::vector<Sample> AddedAgainToLevelFive() {
+  std::vector<Sample> samples;
+  proto::Identity identity;
+  identity.set_protected_by_default(true);
+  Add(&samples, "identity/protected", identity);
+  return samples;
+}
+
 std::vector<Sample> LevelOne() {
   std::vector<Sample> samples;
   raft::Members members = RawMembers();

@@ -33,5 +33,7 @@ std::vector<Sample> LevelFour();
 std::vector<Sample> LevelFive();
 /// What release 0.6.1 added without a new level.
 std::vector<Sample> AddedToLevelFive();
+/// The same of release 0.6.2.
+std::vector<Sample> AddedAgainToLevelFive();
 
 }  // namespace ringfort::golden

@@ -568,8 +568,28 @@ TEST_F(TrustTest, ANewNodeIsNotOpenToTheWorldByChance) {
   const auto wrong = run({"--tls=" + Make(auth::Role::kOperator, "ada")});
   EXPECT_EQ(wrong->Wait(seconds(20)), 1);
   EXPECT_THAT(wrong->Output(), HasSubstr("ringfortctl certs node"));
-  const auto insecure = run({"--insecure"});
-  EXPECT_EQ(insecure->Wait(milliseconds(700)), std::nullopt) << insecure->Output();
+  const auto file = dir_.path() / "open" / "identity";
+  proto::Identity identity;
+  {
+    const auto insecure = run({"--insecure"});
+    ASSERT_TRUE(Eventually(seconds(20), [&] {
+      return identity.ParseFromString(wal::LoadBlob(file)->value_or("")) && identity.has_record();
+    })) << insecure->Output();
+  }
+  EXPECT_EQ(run({})->Wait(seconds(20)), 1) << "nor at its second start";
+
+  const std::string open = tls::ReadFile(config).value();
+  write("127.0.0.1:" + std::to_string(FreePort()));
+  const auto pages = run({"--http_listen=0.0.0.0:" + std::to_string(FreePort())});
+  EXPECT_EQ(pages->Wait(seconds(20)), 1);
+  EXPECT_THAT(pages->Output(), HasSubstr("could see how the cluster is"));
+
+  std::ofstream(config) << open;
+  ASSERT_TRUE(identity.ParseFromString(wal::LoadBlob(file)->value()));
+  identity.clear_protected_by_default();
+  ASSERT_TRUE(wal::SaveBlob(file, identity.SerializeAsString()).ok());
+  const auto older = run({});
+  EXPECT_EQ(older->Wait(seconds(1)), std::nullopt) << "it goes on as it was: " << older->Output();
 }
 
 }  // namespace
