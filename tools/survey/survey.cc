@@ -143,6 +143,7 @@ std::vector<NodeReport> Ask(Client& client, const std::vector<NodeView>& nodes,
     } else {
       report.down_reason = answer.status().message();
       report.hangs = answer.status().code() == Code::kDeadlineExceeded;
+      report.denies = answer.status().code() == Code::kPermissionDenied;
     }
   }
   return reports;
@@ -154,6 +155,11 @@ Result<Survey> Take(Client& client, std::chrono::milliseconds timeout, const Sur
   if (!map.ok()) return map.status();
   std::vector<NodeReport> reports =
       Ask(client, map->nodes, {.timeout = timeout, .hot_keys = hot_keys, .load_points = 1});
+  const auto denying = std::ranges::find_if(reports, &NodeReport::denies);
+  const auto tells = [](const NodeReport& report) { return report.status.has_value(); };
+  if (denying != reports.end() && std::ranges::none_of(reports, tells)) {
+    return Status(Code::kPermissionDenied, denying->down_reason);
+  }
   return SumUp(std::move(map).value(), std::move(reports), earlier);
 }
 
@@ -214,6 +220,7 @@ Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now());
     const auto timeout = std::clamp(left, std::chrono::milliseconds(1), kPollTimeout);
     Result<Survey> survey = Take(client, timeout, earlier ? &*earlier : nullptr);
+    if (survey.status().code() == Code::kPermissionDenied) return survey;
     const Code code = survey.ok() ? Code::kConditionFailed : Code::kUnavailable;
     if (survey.ok()) {
       last = missing(*survey);

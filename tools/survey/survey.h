@@ -22,6 +22,8 @@ struct NodeReport {
   std::string down_reason;
   /// Something listens at its address and did not answer in time.
   bool hangs = false;
+  /// It is not down: it does not tell who has asked.
+  bool denies = false;
 
   /// None: it is down, or has none of that name.
   [[nodiscard]] std::optional<std::uint64_t> Counter(std::string_view name) const;
@@ -73,8 +75,9 @@ Survey SumUp(ClusterView map, std::vector<NodeReport> nodes, const Survey* earli
 std::vector<NodeReport> Ask(Client& client, const std::vector<NodeView>& nodes,
                             const NodeStatusOptions& options);
 
-/// Asks for the map, and then every node at the same time. Fails only when there is no map; a node
-/// that does not answer within `timeout` is down. `hot_keys`: asks for those, too.
+/// Asks for the map, and then every node at the same time. Fails only when there is no map, or
+/// with kPermissionDenied when no node tells this client how it is. A node that does not answer
+/// within `timeout` is down. `hot_keys`: asks for those, too.
 Result<Survey> Take(Client& client, std::chrono::milliseconds timeout,
                     const Survey* earlier = nullptr, bool hot_keys = false);
 

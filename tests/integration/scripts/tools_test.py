@@ -56,6 +56,14 @@ class ToolsTest(unittest.TestCase):
             run.send_signal(signal.SIGINT)
             self.assertIn("interrupted after line 1", run.stderr.read())
 
+    def test_who_may_not_see_nodes_is_not_told_that_they_are_down(self):
+        service = self.cluster.Client("service")
+        for command in ["doctor"], ["status"], ["status", "--wait=60s"], ["shards"], ["verify"], ["ring"]:
+            with self.subTest(command), self.Begin(*command, service) as run:
+                out, err = run.communicate()
+                self.assertEqual((run.returncode, out), (5 if command == ["doctor"] else 1, ""))
+                self.assertIn("service is readwrite and may not", err)
+
     @unittest.skipIf(SANITIZED, "the interpreter has no sanitizer")
     def test_python_renews_a_minted_token(self):
         ringfort = importlib.import_module("ringfort")

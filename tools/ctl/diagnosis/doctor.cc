@@ -103,7 +103,9 @@ int RunDoctor(const cli::CommandLine& line, Client& client, Terminal& terminal) 
 }
 
 int RunDoctorAlone(const cli::CommandLine& line, const Status& why, Terminal& terminal) {
-  if (line.Text("format") == "json") {
+  const bool is_refused =
+      why.code() == Code::kPermissionDenied || why.code() == Code::kUnauthenticated;
+  if (line.Text("format") == "json" && !is_refused) {
     Print(line,
           {{Severity::kCritical, "no node answers", why.message(),
             "start the nodes, or name others with --seeds"}},
