@@ -40,7 +40,8 @@ Result<std::string> Make(const proto::ChangeAccess& request, auth::Access* acces
 
 }  // namespace
 
-Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& request) {
+Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& request,
+                            const std::string& asker) {
   if (state.map.feature_level < features::kAccess) {
     return Status(Code::kUnsupported,
                   "the cluster's feature level knows no grants (first: ringfortctl upgrade "
@@ -49,7 +50,10 @@ Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& reque
   State next = state;
   Result<std::string> event = Make(request, &next.map.access);
   if (!event.ok()) return event.status();
-  if (next.map.access.only_granted && !auth::HasOperator(next.map.access)) {
+  // Of operators by certificate the cluster knows only the one who asks.
+  const bool locks_out =
+      next.map.access.only_granted || (!asker.empty() && request.name() == asker);
+  if (locks_out && !auth::HasOperator(next.map.access)) {
     return Status(Code::kConditionFailed,
                   "nobody could operate the cluster any more (first: ringfortctl auth grant NAME "
                   "operator)");

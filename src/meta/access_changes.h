@@ -9,7 +9,9 @@
 namespace ringfort::meta {
 
 /// kInvalidArgument, kNotFound and kTooLarge as auth/access.h says; kConditionFailed where nobody
-/// could operate the cluster any more; kUnsupported below features::kAccess.
-Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& request);
+/// is granted to operate the cluster any more, and `asker` may lose that right, too; kUnsupported
+/// below features::kAccess.
+Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& request,
+                            const std::string& asker = "");
 
 }  // namespace ringfort::meta

@@ -174,7 +174,7 @@ proto::MetaReply MetaPrimary::AccessNow() const {
 }
 
 void MetaPrimary::RunChangeAccess(const proto::MetaRequest& request, const Answer& answer) {
-  Result<Change> change = ChangeAccess(*state_, request.change_access());
+  Result<Change> change = ChangeAccess(*state_, request.change_access(), request.who());
   if (!change.ok()) return answer(change.status());
   Make(request.who(), std::move(change->next), {change->event},
        [this, answer](const Status& status) {

@@ -52,6 +52,16 @@ TEST(AccessChanges, BelowItsLevelNothingIsGranted) {
   EXPECT_THAT(change.status().message(), HasSubstr("upgrade finalize"));
 }
 
+TEST(AccessChanges, AnOperatorByCertificateDoesNotLockHimselfOut) {
+  State state = AtLevel(features::kAccess);
+  EXPECT_EQ(ChangeAccess(state, Grant("ada", "guest"), "ada").status().code(),
+            Code::kConditionFailed);
+  EXPECT_TRUE(ChangeAccess(state, Grant("ada", "operator"), "ada").ok());
+  EXPECT_TRUE(ChangeAccess(state, Grant("bob", "guest"), "ada").ok());
+  state = ChangeAccess(state, Grant("bob", "operator"), "ada")->next;
+  EXPECT_TRUE(ChangeAccess(state, Grant("ada", "guest"), "ada").ok());
+}
+
 TEST(AccessChanges, TheLastOperatorStays) {
   State state = AtLevel(features::kAccess);
   const proto::ChangeAccess only_granted = Of(proto::ChangeAccess::ONLY_GRANTED);
