@@ -61,8 +61,12 @@ Status Denied(const Identity& who, Right right, bool is_granted) {
 Status Check(const Access& access, const Identity& who, Right right) {
   bool is_granted = false;
   const auto may = [right](const Grant& grant) { return Has(grant.role, right); };
-  if (AnyOf(access, who, may, &is_granted)) return Status::Ok();
-  return Denied(who, right, is_granted);
+  if (!AnyOf(access, who, may, &is_granted)) return Denied(who, right, is_granted);
+  if (right != Right::kOperate || who.prefix.empty()) return Status::Ok();
+  // An operator could grant anybody all keys.
+  return {Code::kPermissionDenied, who.name +
+                                       "'s token is for a part of the shard keys, and may not "
+                                       "operate the cluster (ask for one without a prefix)"};
 }
 
 Status CheckData(const Access& access, const Identity& who, Right right,

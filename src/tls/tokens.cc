@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "tls/files.h"
 
 namespace ringfort::tls {
@@ -178,6 +179,15 @@ Result<std::string> MintToken(const auth::Identity& identity, const std::string&
     return Status(Code::kInvalidArgument,
                   "the key is neither Ed25519, P-256 nor RSA of 2,048 bits (make another)");
   }
+  if (!IsUtf8(identity.prefix)) {
+    return Status(Code::kInvalidArgument,
+                  "a token is JSON, so its prefix must be UTF-8 (grant other bytes by name: "
+                  "ringfortctl auth grant --prefix)");
+  }
+  if (identity.role == auth::Role::kOperator && !identity.prefix.empty()) {
+    return Status(Code::kInvalidArgument,
+                  "a token with a prefix cannot operate the cluster (give it the role readwrite)");
+  }
   const auto unix_time = [](system_clock::time_point at) {
     return std::chrono::duration_cast<seconds>(at.time_since_epoch()).count();
   };
@@ -254,7 +264,8 @@ Result<auth::Identity> TokenKeys::Judge(std::string_view token, const std::strin
   }
   const Json claims = ParsePart((*parts)[1]);
   if (claims.is_discarded()) return Refused("it says nothing");
-  if (!IsFor(claims, cluster)) return Refused("it is for another cluster (`aud`)");
+  if (!IsFor(claims, cluster))
+    return Refused("it is for another cluster (`aud`); this is '" + cluster + "'");
   const auto end = TimeOf(claims, "exp");
   if (!end || now - kLeeway >= *end) return Refused("its time is over (`exp`); get another");
   const auto begin = TimeOf(claims, "nbf");

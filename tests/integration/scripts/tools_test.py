@@ -69,7 +69,7 @@ class ToolsTest(unittest.TestCase):
         ringfort = importlib.import_module("ringfort")
         certs = self.cluster.certs
         self.Ctl("token", "key", certs, "issuer")
-        reads, writes = (self.Ctl("token", "mint", certs / "issuer.key", "ada", "--cluster=measured", f"--role={role}")
+        reads, writes = (self.Ctl("token", "mint", certs / "issuer.key", "ada", f"--role={role}")
                          for role in ("readonly", "readwrite"))
 
         def Connect():

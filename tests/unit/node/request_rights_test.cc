@@ -56,6 +56,15 @@ TEST(RequestRights, APointGetIsJudgedAsItsRequestIs) {
   EXPECT_EQ(allowed, 1);
 }
 
+TEST(RequestRights, ATokenWithAPrefixOperatesNothing) {
+  proto::Request request;
+  request.mutable_meta()->mutable_change_access();
+  auth::Identity who{.role = auth::Role::kOperator, .name = "ada"};
+  EXPECT_TRUE(CheckRights({}, who, request, {}).ok());
+  who.prefix = "a";
+  EXPECT_EQ(CheckRights({}, who, request, {}).code(), Code::kPermissionDenied);
+}
+
 TEST(RequestRights, AWholeShardIsNotOpenedByNamingAnOwnKey) {
   proto::Request request;
   request.mutable_scan()->set_shard_key("a");

@@ -54,6 +54,17 @@ std::string Base64(std::string_view text) {
   return encoded;
 }
 
+TEST_F(TokensTest, AreNotMintedForOtherKeysThanWereAskedFor) {
+  auth::Identity ada = Ada();
+  ada.prefix = std::string("\0\xc3\xbf", 3);
+  EXPECT_EQ(Judge(Mint(ada))->prefix, ada.prefix);
+  ada.role = auth::Role::kOperator;
+  EXPECT_EQ(MintTokenBy(dir_ + "/issuer.key", ada).status().code(), Code::kInvalidArgument);
+  ada = Ada();
+  ada.prefix = "a\xff";
+  EXPECT_EQ(MintTokenBy(dir_ + "/issuer.key", ada).status().code(), Code::kInvalidArgument);
+}
+
 TEST_F(TokensTest, SayWhoTheirOwnerIs) {
   const auto judged = Judge(Mint(Ada()));
   ASSERT_TRUE(judged.ok()) << judged.status().ToString();

@@ -158,7 +158,14 @@ int RunTokenKey(const cli::CommandLine& line, Terminal& terminal) {
 }
 
 int RunMint(const cli::CommandLine& line, Terminal& terminal) {
-  auth::Identity identity{.cluster = line.Text("cluster"),
+  Result<std::string> cluster = line.Text("cluster");
+  if (!line.Has("cluster")) cluster = tls::ClusterOf(fs::absolute(line.words()[0]).parent_path());
+  if (!cluster.ok()) {
+    return Fail(line, terminal,
+                {Code::kInvalidArgument,
+                 "no authority lies beside the key, so the cluster is not known (give --cluster)"});
+  }
+  auth::Identity identity{.cluster = *cluster,
                           .role = auth::ParseRole(line.Text("role")).value(),
                           .name = line.words()[1],
                           .prefix = line.Text("prefix"),
@@ -223,8 +230,7 @@ std::vector<CtlCommand> TrustCommands() {
       command("token mint", "KEY_FILE NAME", 2, "Prints a token that says who its owner is.",
               "For who has no issuer of his own. It may be good for a part of the data only.",
               {{.name = "cluster",
-                .default_value = "local",
-                .help = "the cluster's name",
+                .help = "the cluster's name; none: that of the authority beside the key",
                 .placeholder = "CLUSTER"},
                RoleFlag(),
                {.name = "prefix", .help = "only shard keys that begin so", .placeholder = "S"},
