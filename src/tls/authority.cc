@@ -1,10 +1,12 @@
 #include "tls/authority.h"
 
+#include <arpa/inet.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <cctype>
 #include <filesystem>
 #include <functional>
 #include <utility>
@@ -115,6 +117,20 @@ std::string NameOf(const X509* certificate) {
   return {name, static_cast<std::size_t>(std::max(size, 0))};
 }
 
+/// As OpenSSL's configuration writes it.
+Result<std::string> AlternativeNameOf(const std::string& host) {
+  for (const int family : {AF_INET, AF_INET6}) {
+    in6_addr address{};
+    if (::inet_pton(family, host.c_str(), &address) == 1) return "IP:" + host;
+  }
+  const auto is_of_name = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '.' || c == '-';
+  };
+  if (!host.empty() && std::ranges::all_of(host, is_of_name)) return "DNS:" + host;
+  return Status(Code::kInvalidArgument,
+                "'" + host + "' is neither a DNS name nor an IP address (give it without a port)");
+}
+
 Status MakeDir(const std::string& dir) {
   std::error_code error;
   fs::create_directories(dir, error);
@@ -158,7 +174,8 @@ Result<std::string> ClusterOf(const std::string& authority_dir) {
 }
 
 Status MakeCertificate(const std::string& authority_dir, const std::string& dir,
-                       auth::Identity identity, std::chrono::seconds life) {
+                       auth::Identity identity, std::chrono::seconds life,
+                       const std::vector<std::string>& hosts) {
   const Result<Authority> authority = LoadAuthority(authority_dir);
   if (!authority.ok()) return authority.status();
   X509* const issuer = authority->certificate.get();
@@ -168,6 +185,12 @@ Status MakeCertificate(const std::string& authority_dir, const std::string& dir,
     return {Code::kInvalidArgument,
             "a name has 1 to 64 letters, digits, '.', '_' and '-'; a node's "
             "is its id"};
+  }
+  std::string names = "URI:" + auth::UriOf(identity);
+  for (const std::string& host : hosts) {
+    const Result<std::string> name = AlternativeNameOf(host);
+    if (!name.ok()) return name.status();
+    names += "," + *name;
   }
   for (const char* file : {kCertificateFile, kKeyFile, kCaFile}) {
     if (Status status = CheckNotThere(dir + "/" + file); !status.ok()) return status;
@@ -181,7 +204,7 @@ Status MakeCertificate(const std::string& authority_dir, const std::string& dir,
   Extend(certificate.get(), issuer, NID_key_usage, "critical,digitalSignature");
   Extend(certificate.get(), issuer, NID_ext_key_usage,
          is_node ? "serverAuth,clientAuth" : "clientAuth");
-  Extend(certificate.get(), issuer, NID_subject_alt_name, "URI:" + auth::UriOf(identity));
+  Extend(certificate.get(), issuer, NID_subject_alt_name, names);
   Extend(certificate.get(), issuer, NID_authority_key_identifier, "keyid");
   RF_CHECK(X509_sign(certificate.get(), authority->key.get(), EVP_sha256()) > 0) << LastError();
   if (Status status = WriteNewFile(dir + "/" + kKeyFile, TextOf(key.get()), true); !status.ok()) {

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include "auth/identity.h"
 #include "ringfort/status.h"
@@ -15,9 +16,11 @@ Status MakeAuthority(const std::string& dir, const std::string& cluster, std::ch
 
 /// Makes a directory with what its owner needs: ca.crt, tls.crt and tls.key. The authority in
 /// `authority_dir` signs for its own cluster, whatever `identity` says. kConditionFailed when the
-/// directory has a certificate already.
+/// directory has a certificate already. `hosts`: DNS names and IP addresses, by which browsers know
+/// a node; kInvalidArgument for what is neither.
 Status MakeCertificate(const std::string& authority_dir, const std::string& dir,
-                       auth::Identity identity, std::chrono::seconds life);
+                       auth::Identity identity, std::chrono::seconds life,
+                       const std::vector<std::string>& hosts = {});
 
 /// The certificate in `dir` counts no more: notes it in the authority's crl.pem, which nodes need
 /// in their own directories. kInvalidArgument: another authority has made it.

@@ -56,6 +56,16 @@ class ToolsTest(unittest.TestCase):
             run.send_signal(signal.SIGINT)
             self.assertIn("interrupted after line 1", run.stderr.read())
 
+    def test_a_nodes_certificate_names_its_hosts(self):
+        self.Ctl("certs", "node", self.cluster.certs, "9", "--hosts=nine.example,10.0.0.9,::9")
+        made = self.cluster.certs / "node-9"
+        self.assertIn("/node/9", self.Ctl("certs", "show", made))
+        for asked, is_good in ("-verify_hostname=nine.example", True), ("-verify_ip=10.0.0.9", True), ("-verify_ip=10.0.0.8", False):
+            verify = subprocess.run(["openssl", "verify", "-CAfile", made / "ca.crt", asked, made / "tls.crt"], capture_output=True, check=False)
+            self.assertEqual(verify.returncode == 0, is_good, verify.stderr)
+        with self.Begin("certs", "node", self.cluster.certs, "8", "--hosts=URI:spiffe://measured/node/1") as run:
+            self.assertIn("neither a DNS name nor an IP address", run.communicate()[1])
+
     def test_who_may_not_see_nodes_is_not_told_that_they_are_down(self):
         service = self.cluster.Client("service")
         for command in ["doctor"], ["status"], ["status", "--wait=60s"], ["shards"], ["verify"], ["ring"]:

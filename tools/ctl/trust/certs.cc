@@ -4,8 +4,10 @@
 #include <chrono>
 #include <ctime>
 #include <filesystem>
+#include <sstream>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "auth/identity.h"
 #include "tls/authority.h"
@@ -85,12 +87,13 @@ int RunInit(const cli::CommandLine& line, Terminal& terminal) {
   return cli::kDone;
 }
 
-int Make(const cli::CommandLine& line, Terminal& terminal, auth::Identity identity) {
+int Make(const cli::CommandLine& line, Terminal& terminal, auth::Identity identity,
+         const std::vector<std::string>& hosts = {}) {
   const std::string& authority = line.words()[0];
   const bool is_node = identity.role == auth::Role::kNode;
   const std::string own = is_node ? "node-" + identity.name : identity.name;
   const std::string dir = line.Has("out") ? line.Text("out") : authority + "/" + own;
-  Status made = tls::MakeCertificate(authority, dir, std::move(identity), LifeOf(line));
+  Status made = tls::MakeCertificate(authority, dir, std::move(identity), LifeOf(line), hosts);
   if (made.ok() && is_node) made = CopyTokenKeys(authority, dir);
   if (!made.ok()) return Fail(line, terminal, made);
   terminal.out << "made " << dir
@@ -99,7 +102,10 @@ int Make(const cli::CommandLine& line, Terminal& terminal, auth::Identity identi
 }
 
 int RunNode(const cli::CommandLine& line, Terminal& terminal) {
-  return Make(line, terminal, {.role = auth::Role::kNode, .name = line.words()[1]});
+  std::vector<std::string> hosts;
+  std::istringstream given(line.Text("hosts"));
+  for (std::string host; std::getline(given, host, ',');) hosts.push_back(host);
+  return Make(line, terminal, {.role = auth::Role::kNode, .name = line.words()[1]}, hosts);
 }
 
 int RunClient(const cli::CommandLine& line, Terminal& terminal) {
@@ -216,8 +222,15 @@ std::vector<CtlCommand> TrustCommands() {
           "CLUSTER is the name in the cluster's config. Own authorities do as well: a certificate"
           " names its owner by the URI spiffe://CLUSTER/ROLE/NAME.",
           {Days("3650")}, RunInit),
-      command("certs node", "DIR ID", 2, "Makes a node's certificate, by the authority in DIR.", "",
-              {out, Days("365")}, RunNode),
+      command("certs node", "DIR ID", 2, "Makes a node's certificate, by the authority in DIR.",
+              "To renew one, make it with --out, and move tls.key and tls.crt into the node's "
+              "directory.",
+              {out,
+               Days("365"),
+               {.name = "hosts",
+                .help = "names and addresses at which browsers and Prometheus ask for its pages",
+                .placeholder = "HOST,..."}},
+              RunNode),
       command("certs client", "DIR NAME", 2,
               "Makes the certificate of a service or a person, by the authority in DIR.", "",
               {RoleFlag(), out, Days("365")}, RunClient),
