@@ -123,6 +123,7 @@ class Server final : private net::RequestHandler {
   std::mutex reloading_;
   /// By which open connections were judged last. With reloading_.
   std::shared_ptr<const tls::Credentials> rechecked_;
+  std::string said_trouble_;
   /// Nobody proves anything, and others than this machine reach it.
   bool is_open_ = false;
   DescriptorBudget descriptors_;

@@ -107,8 +107,10 @@ void Server::WatchCredentials() {
 void Server::ReloadCredentials() {
   const std::lock_guard lock(reloading_);
   const std::string news = trust_.keyring->Refresh();
-  if (!news.empty()) LOG(INFO) << news;
   // A dial may have come upon the new files first.
+  const std::string trouble = trust_.keyring->trouble();
+  if (std::exchange(said_trouble_, trouble) != trouble && !trouble.empty()) LOG(WARNING) << trouble;
+  if (!news.empty() && trouble.empty()) LOG(INFO) << news;
   const std::shared_ptr<const tls::Credentials> current = trust_.keyring->current();
   if (std::exchange(rechecked_, current) == current) return;
   listener_->Recheck(current);
@@ -132,6 +134,7 @@ void Server::AddTrustCounters(std::vector<std::pair<std::string, std::uint64_t>>
   const bool half = trust_.also_plain() && (trust_.keyring != nullptr || trust_.secret != nullptr);
   counters->emplace_back("half_protected", half ? 1 : 0);
   if (trust_.keyring == nullptr) return;
+  counters->emplace_back("tls_files_refused", trust_.keyring->trouble().empty() ? 0 : 1);
   const auto left = trust_.keyring->current()->expires_at() - std::chrono::system_clock::now();
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(left).count();
   counters->emplace_back("certificate_expires_in_s",

@@ -227,13 +227,20 @@ std::string Keyring::Refresh() {
     loaded = Status(Code::kInvalidArgument,
                     "the certificate is missing, or that of another node or cluster");
   }
-  if (!loaded.ok()) {
-    return "the new files in " + dir_ +
-           " are not taken, the old ones count: " + loaded.status().message();
-  }
   const std::lock_guard lock(mutex_);
+  if (!loaded.ok()) {
+    trouble_ = "the new files in " + dir_ +
+               " are not taken, the old ones count: " + loaded.status().message();
+    return trouble_;
+  }
+  trouble_.clear();
   current_ = *std::move(loaded);
   return "the new files in " + dir_ + " count from now on";
+}
+
+std::string Keyring::trouble() const {
+  const std::lock_guard lock(mutex_);
+  return trouble_;
 }
 
 std::shared_ptr<const Credentials> Keyring::Fresh() {

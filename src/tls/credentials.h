@@ -64,7 +64,9 @@ class Keyring {
   /// Looks whether the files have changed and takes them over. What cannot be used is said, once,
   /// and changes nothing: perhaps not all of them are there yet. Empty: nothing is new.
   std::string Refresh();
-  /// The same where the last look was a while ago; for who has nobody to do it.
+  /// Why the files of now are not taken; empty: they are.
+  [[nodiscard]] std::string trouble() const;
+  /// As Refresh, where the last look was a while ago; for who has nobody to do it.
   std::shared_ptr<const Credentials> Fresh();
 
  private:
@@ -77,6 +79,7 @@ class Keyring {
   // With mutex_.
   std::shared_ptr<const Credentials> current_;
   std::string fingerprint_;
+  std::string trouble_;
   std::chrono::steady_clock::time_point looked_at_;
 };
 

@@ -548,6 +548,28 @@ TEST_F(TrustTest, SighupHasTheFilesReadAtOnceAndNoDumpHoldsThem) {
   EXPECT_EQ(dumped, "00000000");
 }
 
+TEST_F(TrustTest, ABrokenListOfRevocationsIsToldOfUntilItIsMended) {
+  StartWithTls();
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  const auto says = [&](std::uint64_t refused) {
+    return Eventually(seconds(20), [&] {
+      const auto status = carol.NodeStatus(1);
+      return status.ok() &&
+             testing::Value(status->counters,
+                            Contains(AllOf(Field(&CounterView::name, "tls_files_refused"),
+                                           Field(&CounterView::value, refused))));
+    });
+  };
+  ASSERT_TRUE(says(0));
+  const std::string file = certs_ + "/1/" + tls::kRevokedFile;
+  std::ofstream(file) << "no list";
+  ::kill(cluster_.pid(1), SIGHUP);
+  EXPECT_TRUE(says(1));
+  std::filesystem::remove(file);
+  ::kill(cluster_.pid(1), SIGHUP);
+  EXPECT_TRUE(says(0));
+}
+
 TEST_F(TrustTest, ANewNodeIsNotOpenToTheWorldByChance) {
   const std::string config = (dir_.path() / "open.textproto").string();
   const auto write = [&](const std::string& address) {

@@ -120,6 +120,8 @@ TEST(Findings, ProtectionThatIsWeakOrEnds) {
       Finds(with("unprotected", 1), Severity::kWarning, "node 1 is open to whoever reaches it"));
   EXPECT_TRUE(
       Finds(with("half_protected", 1), Severity::kWarning, "node 1 also takes who proves nothing"));
+  EXPECT_TRUE(Finds(with("tls_files_refused", 1), Severity::kWarning,
+                    "node 1 cannot use its new certificate files"));
   EXPECT_TRUE(Finds(with("certificate_expires_in_s", 0), Severity::kCritical,
                     "the certificate of node 1 ends in 0 days"));
   EXPECT_TRUE(with("certificate_expires_in_s", 3'000'000).empty());

@@ -50,6 +50,7 @@ proto::NodeStatus SomeStatus() {
                            "stores_quarantined",
                            "expired_entries",
                            "certificate_expires_in_s",
+                           "tls_files_refused",
                            "unprotected",
                            "half_protected",
                            "log_lines_dropped",

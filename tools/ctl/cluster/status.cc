@@ -140,7 +140,7 @@ void PrintProtection(const Survey& survey, std::ostream& out) {
   for (const NodeReport& report : survey.nodes) {
     if (report.Counter("unprotected") == 1U || report.Counter("half_protected") == 1U) {
       out << "INSECURE: node " << report.node.id
-          << " takes who proves nothing (see ringfortctl doctor)\n";
+          << " takes clients or peers that prove nothing (see ringfortctl doctor)\n";
     }
     if (const auto seconds = report.Counter("certificate_expires_in_s")) {
       by_days_left.emplace(*seconds / 86'400, report.node.id);

@@ -252,6 +252,12 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, Findin
                            "its own machine",
                            "give the nodes certificates (ringfortctl help certs init)"});
     }
+    if (counter.name == "tls_files_refused") {
+      findings->push_back({Severity::kWarning, name + " cannot use its new certificate files",
+                           "the old ones count, so what was revoked since is still taken; and it "
+                           "would not start again",
+                           "mend the file that its log names"});
+    }
     if (counter.name == "half_protected") {
       findings->push_back({Severity::kWarning, name + " also takes who proves nothing",
                            "it runs with --plain_clients or --unproved_peers",
