@@ -198,7 +198,12 @@ TEST_F(TrustTest, ANodeIsWhoseCertificateItHas) {
     EXPECT_THAT(status.message(), HasSubstr(name));
   }
   EXPECT_EQ(Ask(HelloOfNode(2)).code(), Code::kUnauthenticated) << "without TLS";
-  EXPECT_EQ(listener_->counters().closed_untrusted, 4U);
+  const std::string bare = Make(auth::Role::kGuest, "nobody");
+  for (const char* file : {tls::kCertificateFile, tls::kKeyFile}) {
+    std::filesystem::remove(bare + "/" + file);
+  }
+  EXPECT_THAT(Ask(HelloOfNode(2), bare).message(), HasSubstr("shows no certificate"));
+  EXPECT_EQ(listener_->counters().closed_untrusted, 5U);
 }
 
 TEST_F(TrustTest, WhoShowsTokenAfterTokenIsSentAway) {
