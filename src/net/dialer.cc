@@ -1,5 +1,9 @@
 #include "net/dialer.h"
 
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <memory>
 #include <string>
 #include <utility>
@@ -35,7 +39,17 @@ asio::awaitable<Names::Known> Dialer::Find(std::string host) {
 }
 
 asio::awaitable<ErrorCode> Dialer::ConnectTo(Tcp::endpoint endpoint, Duration answer_max) {
+  // Opened here, since Asio's own would stay open in a program that the client's process starts.
+  const int opened =
+      ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP);
+  if (opened < 0) co_return ErrorCode(errno, boost::system::system_category());
   socket_ = Tcp::socket(*context_);
+  ErrorCode unassigned;
+  socket_.assign(endpoint.protocol(), opened, unassigned);
+  if (unassigned) {
+    ::close(opened);
+    co_return unassigned;
+  }
   bool given_up = false;
   const auto waits = std::make_shared<bool>(true);
   asio::steady_timer timer(*context_, answer_max);

@@ -1,7 +1,10 @@
 // The public client over real sockets and threads.
 #include "ringfort/client.h"
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -178,6 +181,20 @@ TEST_F(ClientTest, AChildOfForkIsToldToConnectAnew) {
   ASSERT_EQ(::waitpid(child, &end, 0), child);
   EXPECT_TRUE(WIFEXITED(end) && WEXITSTATUS(end) == 0) << end;
   EXPECT_TRUE(client_->Get("k").ok()) << "the parent goes on";
+}
+
+TEST_F(ClientTest, AProgramThatTheProcessStartsGetsNoneOfItsConnections) {
+  ASSERT_TRUE(client_->Put("k", "v").ok());
+  int connections = 0;
+  for (int descriptor = 3; descriptor < 1024; ++descriptor) {
+    sockaddr_in peer{};
+    socklen_t size = sizeof(peer);
+    if (::getpeername(descriptor, reinterpret_cast<sockaddr*>(&peer), &size) != 0) continue;
+    if (!node_.address().ends_with(":" + std::to_string(ntohs(peer.sin_port)))) continue;
+    ++connections;
+    EXPECT_NE(::fcntl(descriptor, F_GETFD) & FD_CLOEXEC, 0);
+  }
+  EXPECT_GT(connections, 0);
 }
 
 TEST_F(ClientTest, MovedItGoesOn) {
