@@ -3,7 +3,9 @@
 usage: tools_test.py ROOT [PYTHON_PACKAGE]      (RINGFORT_BIN_DIR names the folder of the binaries)
 """
 
+import contextlib
 import importlib
+import os
 import signal
 import socket
 import ssl
@@ -48,6 +50,21 @@ class ToolsTest(unittest.TestCase):
             export.stdout.read(1)
             export.send_signal(signal.SIGINT)
             self.assertIn("it was interrupted after", export.communicate()[1])
+
+    def test_an_export_is_interrupted_while_no_node_answers(self):
+        file = self.cluster.home / "pages.tsv"
+        file.write_text("".join(f"page-{i}\t{'v' * 100_000}\n" for i in range(200)))
+        self.Ctl("import", file, "--timeout=60s")
+        self.addCleanup(self.Ctl, "status", "--wait=60s")
+        with self.Begin("export", "-", "--timeout=30s") as export, contextlib.ExitStack() as frozen:
+            export.stdout.read(1)
+            for pid in self.cluster.Pids():
+                os.kill(pid, signal.SIGSTOP)
+                frozen.callback(os.kill, pid, signal.SIGCONT)
+            with self.assertRaises(subprocess.TimeoutExpired):
+                export.communicate(timeout=1)  # It writes what it has, and then waits.
+            export.send_signal(signal.SIGINT)
+            self.assertIn("it was interrupted after", export.communicate(timeout=10)[1])
 
     def test_an_interrupted_import_says_how_far_it_came(self):
         with self.Begin("import", "-") as run:

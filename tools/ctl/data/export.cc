@@ -47,11 +47,17 @@ struct Sink {
   ProgressState* state;
   const cli::Interrupt* interrupt;
 
-  Status Write(ScanAllPage* page) const {
-    if (!interrupt->Wait(std::chrono::nanoseconds(0))) {
-      return {Code::kCancelled, "it was interrupted after " + cli::CountText(state->entries) +
-                                    " entries (a file keeps what it had before; begin again)"};
+  /// kCancelled at an interrupt, also while no node answers.
+  Result<ScanAllPage> Await(std::future<Result<ScanAllPage>> page) const {
+    constexpr std::chrono::milliseconds kLookPause{50};
+    while (interrupt->Wait(std::chrono::nanoseconds(0))) {
+      if (page.wait_for(kLookPause) == std::future_status::ready) return page.get();
     }
+    return Status(Code::kCancelled, "it was interrupted after " + cli::CountText(state->entries) +
+                                        " entries (a file keeps what it had before; begin again)");
+  }
+
+  Status Write(ScanAllPage* page) const {
     std::string lines;
     for (ScanEntry& entry : page->entries) {
       Status status = AppendLine(
@@ -71,7 +77,7 @@ Status ExportAll(Client& client, const Sink& sink) {
   std::future<Result<ScanAllPage>> next = Fetch(client, "");
   bool more = true;
   while (more) {
-    Result<ScanAllPage> page = next.get();
+    Result<ScanAllPage> page = sink.Await(std::exchange(next, {}));
     if (!page.ok()) return page.status();
     more = page->more;
     // The next page travels while this one is written.
@@ -113,7 +119,8 @@ Status WriteShard(Client& client, std::uint32_t shard, std::uint32_t shards,
   Status why(Code::kUnavailable, "no node that answers has a copy");
   const std::string end = ScanAllPosition(shard + 1, shards);
   for (const std::uint32_t node : nodes) {
-    Result<ScanAllPage> page = Fetch(client, ScanAllPosition(shard, shards), node).get();
+    Result<ScanAllPage> page = sink.Await(Fetch(client, ScanAllPosition(shard, shards), node));
+    if (page.status().code() == Code::kCancelled) return page.status();
     if (!page.ok()) {
       why = page.status();
       continue;
@@ -121,7 +128,7 @@ Status WriteShard(Client& client, std::uint32_t shard, std::uint32_t shards,
     while (true) {
       if (Status status = sink.Write(&*page); !status.ok()) return status;
       if (!page->more || page->resume == end) break;
-      page = Fetch(client, page->resume, node).get();
+      page = sink.Await(Fetch(client, page->resume, node));
       if (!page.ok()) {
         return {page.status().code(), "shard " + std::to_string(shard) + " of node " +
                                           std::to_string(node) +
