@@ -1,4 +1,5 @@
-// A stranger that opens sessions without end: the others go on as before.
+// A stranger that opens sessions without end, or asks for a million keys: the others go on as
+// before.
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
@@ -8,11 +9,14 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <map>
+#include <numeric>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "net/handshake.h"
 #include "ring/hash_ring.h"
@@ -143,6 +147,47 @@ TEST(SessionFlood, InOneWriteHoldsUpNobody) {
   EXPECT_LE(opened, 100) << "a connection opens few at once";
   if (kSanitized) return;
   EXPECT_EQ(TermsOf(client), terms) << "nobody was silent for so long that others took over";
+}
+
+// The run: 256 gets of 4,096 keys each. Another client's get took 45 ms in place of 0.3.
+TEST(GetFlood, OfManyKeysHoldsUpNobody) {
+  LocalCluster cluster(1, 1);
+  cluster.StartAll();
+  Client client = cluster.Connect();
+  ASSERT_TRUE(Eventually(seconds(60), [&] { return client.Put("key", "value").ok(); }));
+  proto::Request request;
+  request.set_timeout_ms(600'000);
+  for (int i = 0; i < 4096; ++i)
+    request.mutable_get()->add_keys()->set_shard_key(std::to_string(i));
+  constexpr std::uint64_t kGets = 256;
+  std::string flood;
+  for (std::uint64_t i = 1; i <= kGets; ++i) {
+    wire::AppendFrame(&flood, wire::FrameType::kRequest, i, request);
+  }
+
+  Stranger stranger(cluster.address(1));
+  std::atomic<bool> over = false;
+  const std::jthread asks([&] {
+    stranger.Send(flood);
+    for (std::uint64_t i = 0; i < kGets; ++i) static_cast<void>(stranger.Next());
+    over = true;
+  });
+  std::vector<Clock::duration> times;
+  do {
+    const Clock::time_point began = Clock::now();
+    EXPECT_TRUE(client.Get("key", {.timeout = seconds(60)}).ok());
+    times.push_back(Clock::now() - began);
+  } while (!over);
+  // The one under way at a random moment of the flood: quick ones must not outvote slow ones.
+  std::ranges::sort(times);
+  std::vector<Clock::duration> sums(times.size());
+  std::partial_sum(times.begin(), times.end(), sums.begin());
+  const Clock::duration usual =
+      times[std::ranges::lower_bound(sums, sums.back() / 2) - sums.begin()];
+  const auto usual_us = std::chrono::duration_cast<std::chrono::microseconds>(usual).count();
+  std::printf("%zu gets beside the flood, usually of %lld us\n", times.size(),
+              static_cast<long long>(usual_us));
+  EXPECT_TRUE(kSanitized || usual < milliseconds(20));
 }
 
 }  // namespace
