@@ -23,7 +23,7 @@ bool FromAnyReplica(const proto::Request& request) {
 }  // namespace
 
 void Replica::SubmitRead(Request read) {
-  if (reads_.size() + reads_in_pool_ >= options_.waiting_reads_max) {
+  if (!HasRoomForRead()) {
     return read.reply(OverloadedResponse("too many reads wait for this shard (slow down)"));
   }
   const bool leads = raft_.role() == raft::Role::kPrimary;
@@ -46,11 +46,9 @@ void Replica::SubmitRead(Request read) {
 }
 
 bool Replica::MayReadAtOnce(MonotonicTime now) const {
-  // Submit bounds those that wait.
-  if (stopped_ || apply_blocked_ || reads_in_pool_ > 0 || reads_.Has(ReadQueue::Wait::kTime)) {
+  if (stopped_ || apply_blocked_ || !HasRoomForRead() || answered_bytes_ > kAtOnceBytesMax) {
     return false;
   }
-  if (answered_bytes_ > kAtOnceBytesMax) return false;
   const std::optional<LogIndex> index = raft_.ReadByLease(now);
   return index && raft_.applied() >= *index;
 }

@@ -268,6 +268,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // reads.cc
   void SubmitRead(Request read);
+  [[nodiscard]] bool HasRoomForRead() const {
+    return reads_.size() + reads_in_pool_ < options_.waiting_reads_max;
+  }
   /// Whether a linearizable read that arrived before `now` has nothing to wait for.
   [[nodiscard]] bool MayReadAtOnce(MonotonicTime now) const;
   void StartReads(MonotonicTime now);
