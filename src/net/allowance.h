@@ -19,7 +19,7 @@ struct RateLimits {
   std::uint64_t bytes_per_second = 0;
   /// At a time.
   std::uint32_t scans = 0;
-  /// At a time. Those that come at one moment on different loops may all get in.
+  /// At a time.
   std::uint32_t connections = 0;
 
   /// Whether requests are limited.
