@@ -1,6 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 # The version stands once, in the header that users include.
 file(STRINGS include/ringfort/version.h version_line REGEX "kVersion")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/ringfort/version.h)
 string(REGEX MATCH "[0-9]+[.][0-9]+[.][0-9]+" version "${version_line}")
 project(ringfort VERSION ${version} LANGUAGES C CXX
   DESCRIPTION "A sharded, replicated key-value store")
