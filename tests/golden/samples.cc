@@ -203,7 +203,7 @@ void AddSession(std::vector<Sample>* out, std::string name, const replica::Sessi
 }
 
 void AddStored(std::vector<Sample>* out) {
-  const std::string zeros("a\x00b", 3);
+  const std::string zeros{'a', '\x0b', '\0'};
   out->push_back(
       {"storage/data_key", storage::EncodeDataKey(zeros, "sort"), [](std::string_view bytes) {
          const auto key = storage::DecodeDataKey(bytes);
