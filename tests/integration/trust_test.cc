@@ -414,6 +414,15 @@ TEST_F(TrustTest, NewCertificatesCountWithoutARestart) {
                                    std::chrono::hours(24))
                   .ok());
   replace(bob + "/ca.crt", both, false);
+  // Each node looks at its files in its own time.
+  const auto await_every_node = [&] {
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      EXPECT_TRUE(Eventually(seconds(20), [&] {
+        return Client::Connect({.seeds = {cluster_.address(node)}, .tls = bob}).ok();
+      })) << cluster_.Output(node);
+    }
+  };
+  await_every_node();
   Client other = Connect(bob);
   EXPECT_EQ(other.Get("key")->value, "value");
   EXPECT_TRUE(client.Put("key", "value").ok()) << "who is there stays";
@@ -437,11 +446,7 @@ TEST_F(TrustTest, NewCertificatesCountWithoutARestart) {
     }
   }
   replace(bob + "/ca.crt", read(next + "/ca.crt"), false);
-  for (std::uint32_t node = 1; node <= 3; ++node) {
-    EXPECT_TRUE(Eventually(seconds(20), [&] {
-      return Client::Connect({.seeds = {cluster_.address(node)}, .tls = bob}).ok();
-    })) << cluster_.Output(node);
-  }
+  await_every_node();
 }
 
 TEST_F(TrustTest, ANodeWithAnotherSecretStaysOutsideAndIsToldOf) {
