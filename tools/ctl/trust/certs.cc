@@ -164,6 +164,10 @@ int RunTokenKey(const cli::CommandLine& line, Terminal& terminal) {
 }
 
 int RunMint(const cli::CommandLine& line, Terminal& terminal) {
+  // Or a key that is not there would be told of as an authority that is not.
+  if (const auto key = tls::ReadFile(line.words()[0]); !key.ok()) {
+    return Fail(line, terminal, key.status());
+  }
   Result<std::string> cluster = line.Text("cluster");
   if (!line.Has("cluster")) cluster = tls::ClusterOf(fs::absolute(line.words()[0]).parent_path());
   if (!cluster.ok()) {
