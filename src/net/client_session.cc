@@ -98,8 +98,9 @@ class ClientSession final : public Connection::Handler,
   void HandOver();
   [[nodiscard]] Caller caller() { return {shared_from_this(), caller_left_, address_, who_}; }
   /// Another token. One that is not taken changes nothing: the client hears it by the next request
-  /// for which the old one is no good any more. Says why the connection ends, if it does.
-  std::optional<CloseReason> TakeHello(const wire::Frame& frame);
+  /// for which the old one is no good any more. False: GoOn will be called.
+  bool TakeHello(const wire::Frame& frame, MonotonicTime now);
+  void OnRenewed(Judged who);
   /// Tokens are minted elsewhere: where one is shown, the cluster first learns of it.
   void TellOfToken() const;
   /// None when the client has as much in flight as it may.
@@ -131,7 +132,7 @@ class ClientSession final : public Connection::Handler,
   MonotonicTime read_at_;
   /// Something of it was refused as over the allowance.
   bool was_limited_ = false;
-  /// Each costs the loop a signature.
+  /// Each costs the node a signature.
   Pace renewals_{4, std::chrono::seconds(1)};
   /// Null: there is no limit.
   const std::shared_ptr<Allowance> allowance_;
@@ -176,7 +177,8 @@ bool ClientSession::TakeWaiting() {
       end = CloseReason{Kind::kOwner, {Code::kCancelled, "the client said goodbye"}};
     } else if (frame.type == wire::FrameType::kHello && who_ != nullptr) {
       HandOver();  // What came before is judged by the token of before.
-      end = TakeHello(frame);
+      waiting_ = waiting_.subspan(1);
+      return TakeHello(frame, now);
     } else if (frame.type != wire::FrameType::kRequest) {
       end = UnexpectedFrame(frame.type, "a client");
     } else if (MayPass(frame, now)) {
@@ -218,29 +220,38 @@ bool ClientSession::MayPass(const wire::Frame& request, MonotonicTime now) {
   return false;
 }
 
-std::optional<CloseReason> ClientSession::TakeHello(const wire::Frame& frame) {
-  const MonotonicTime now = connection_->loop()->Now();
+bool ClientSession::TakeHello(const wire::Frame& frame, MonotonicTime now) {
   if (renewals_.WaitOf(address_, now) > Duration(0)) {
-    return CloseReason{
-        Kind::kUntrusted,
-        {Code::kOverloaded, "the client shows token after token (renew it at most once a second)"}};
+    connection_->SayGoodbye(
+        CloseReason{Kind::kUntrusted,
+                    {Code::kOverloaded,
+                     "the client shows token after token (renew it at most once a second)"}});
+    return true;
   }
   renewals_.Count(address_, now);
   proto::Hello hello;
-  if (!hello.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
-    return std::nullopt;
+  // As long as a first one at most: it waits outside the budget of memory.
+  if (frame.payload.size() > limits::kFrameBeforeHandshakeMax ||
+      !hello.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
+    return TakeWaiting();
   }
-  auto who = JudgeClient(shared_->hooks.trust, *connection_, hello,
-                         shared_->hooks.identity().cluster_name);
-  if (!who.ok() || *who == nullptr) return std::nullopt;
+  JudgeClientOffLoop(shared_, connection_, std::move(hello),
+                     [self = shared_from_this()](Judged who) {
+                       self->OnRenewed(std::move(who));
+                       self->GoOn();
+                     });
+  return false;
+}
+
+void ClientSession::OnRenewed(Judged who) {
+  if (!who.ok() || *who == nullptr) return;
   // Its place, its share and its allowance are those of the first name.
   if ((*who)->name != who_->name) {
-    return CloseReason{Kind::kOwner,
-                       {Code::kCancelled, "the token is another's (connect anew with it)"}};
+    return connection_->SayGoodbye(
+        Status(Code::kCancelled, "the token is another's (connect anew with it)"));
   }
   who_ = *std::move(who);
   TellOfToken();
-  return std::nullopt;
 }
 
 void ClientSession::TellOfToken() const {
@@ -428,6 +439,17 @@ std::shared_ptr<Connection::Handler> MakeClientSession(ListenerShared* shared,
                                                        std::shared_ptr<const auth::Identity> who) {
   return std::make_shared<ClientSession>(shared, std::move(connection), std::move(place), kind,
                                          std::move(who));
+}
+
+void JudgeClientOffLoop(ListenerShared* shared, std::shared_ptr<Connection> connection,
+                        proto::Hello hello, std::function<void(Judged)> then) {
+  const std::uint64_t address = NetworkNumber(connection->remote());
+  shared->handshakes.Compute(
+      address, [shared, connection = std::move(connection), hello = std::move(hello),
+                then = std::move(then), cluster = shared->hooks.identity().cluster_name]() mutable {
+        Judged who = JudgeClient(shared->hooks.trust, *connection, hello, cluster);
+        connection->loop()->Post([then = std::move(then), who = std::move(who)] { then(who); });
+      });
 }
 
 }  // namespace ringfort::net

@@ -1,6 +1,7 @@
 // The requests of one client's connection: when they are taken, and how they are answered.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "auth/identity.h"
@@ -17,5 +18,13 @@ std::shared_ptr<Connection::Handler> MakeClientSession(ListenerShared* shared,
                                                        std::shared_ptr<Place> place,
                                                        Place::Kind kind,
                                                        std::shared_ptr<const auth::Identity> who);
+
+/// Null: nobody has to say who he is.
+using Judged = Result<std::shared_ptr<const auth::Identity>>;
+
+/// JudgeClient on the thread that checks signatures. `then` is called on the connection's loop. The
+/// caller has paused the connection, and `then` resumes it: the listener waits for that.
+void JudgeClientOffLoop(ListenerShared* shared, std::shared_ptr<Connection> connection,
+                        proto::Hello hello, std::function<void(Judged)> then);
 
 }  // namespace ringfort::net

@@ -23,8 +23,9 @@ class Handshakes {
     return wait;
   }
 
-  /// Runs a step of a handshake off the loops. One thread makes and checks all signatures, and
-  /// addresses take turns at it: a flood from any number of them takes one processor at most.
+  /// Runs a step of a handshake, or the check of a token, off the loops. One thread makes and
+  /// checks all signatures, and addresses take turns at it: a flood from any number of them takes
+  /// one processor at most.
   void Compute(std::uint64_t address, env::Task step) {
     const std::lock_guard lock(mutex_);
     if (!pool_) pool_.emplace(1, "handshakes");

@@ -96,6 +96,8 @@ class Unidentified final : public Connection::Handler,
   void RefuseUntrusted(Status why);
   void TakeHello(const wire::Frame& frame);
   void TakeProof(const wire::Frame& frame);
+  void TakeClient(proto::Hello hello, const LocalIdentity& local);
+  void OnJudged(const LocalIdentity& local, Judged who);
   void WelcomeClient(const LocalIdentity& local, std::shared_ptr<const auth::Identity> who);
   /// Answers the hello; the connection is the next handler's from now on.
   void Welcome(const LocalIdentity& local, proto::Hello::Role to,
@@ -151,12 +153,7 @@ void Unidentified::TakeHello(const wire::Frame& frame) {
     Refuse(std::move(status));
     return;
   }
-  if (hello.role() != proto::Hello::PEER) {
-    auto who = JudgeClient(shared_->hooks.trust, *connection_, hello, local.cluster_name);
-    if (!who.ok()) return RefuseUntrusted(who.status());
-    WelcomeClient(local, *std::move(who));
-    return;
-  }
+  if (hello.role() != proto::Hello::PEER) return TakeClient(std::move(hello), local);
   bool challenge = false;
   const Status judged =
       JudgePeer(shared_->hooks.trust, *connection_, hello, local.cluster_name, &challenge);
@@ -182,6 +179,25 @@ void Unidentified::TakeProof(const wire::Frame& frame) {
                             "the same --cluster_secret=FILE)"});
   }
   AskGate(*challenged_, shared_->hooks.identity());
+}
+
+void Unidentified::TakeClient(proto::Hello hello, const LocalIdentity& local) {
+  if (hello.token().empty() || !connection_->encrypted()) {  // No signature is checked.
+    return OnJudged(local,
+                    JudgeClient(shared_->hooks.trust, *connection_, hello, local.cluster_name));
+  }
+  connection_->Pause();
+  JudgeClientOffLoop(shared_, connection_, std::move(hello),
+                     [self = shared_from_this(), connection = connection_, local](Judged who) {
+                       self->OnJudged(local, std::move(who));
+                       connection->Resume();
+                     });
+}
+
+void Unidentified::OnJudged(const LocalIdentity& local, Judged who) {
+  if (connection_ == nullptr) return;  // It has ended meanwhile.
+  if (!who.ok()) return RefuseUntrusted(who.status());
+  WelcomeClient(local, *std::move(who));
 }
 
 void Unidentified::WelcomeClient(const LocalIdentity& local,

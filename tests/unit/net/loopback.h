@@ -83,6 +83,7 @@ class RawSocket {
   explicit RawSocket(std::uint16_t port, const char* from = "127.0.0.1")
       : socket_(context_, Tcp::endpoint(asio::ip::make_address_v4(from), 0)) {
     socket_.connect(Tcp::endpoint(asio::ip::address_v4::loopback(), port));
+    socket_.set_option(Tcp::no_delay(true));
     LimitWaiting();
   }
   /// One that a test accepted.

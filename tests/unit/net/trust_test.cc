@@ -160,6 +160,15 @@ class TrustTest : public tls::WithAuthority {
     hello.set_token(token);
     return hello;
   }
+  /// By the key "issuer" of node 1.
+  std::string TokenOf(const std::string& name) {
+    const auto until = std::chrono::system_clock::now() + std::chrono::hours(1);
+    return tls::MintTokenBy(dir_ + "/1/issuer.key", {.cluster = "shop",
+                                                     .role = auth::Role::kReadOnly,
+                                                     .name = name,
+                                                     .good_until = until})
+        .value();
+  }
 
   std::atomic<const char*> cluster_ = "shop";
   Mailbox<std::string> events_;
@@ -221,9 +230,11 @@ TEST_F(TrustTest, HandshakesThatNeverEndKeepNobodyOut) {
   std::string client_hello;
   session.TakeOutgoing(&client_hello);
   std::deque<RawSocket> strangers;
-  for (std::size_t i = 0; i < 150; ++i) {
-    const std::size_t bytes = i % 2 == 0 ? client_hello.size() : i;
+  for (std::size_t i = 0; i < 2000; ++i) {
+    const std::size_t bytes = i % 2 == 0 ? client_hello.size() : i % client_hello.size();
     strangers.emplace_back(listener_->port(), "127.0.0.2").Write(client_hello.substr(0, bytes));
+    // The node has closed it by now, for it keeps 64. A test may have few descriptors.
+    if (strangers.size() > 150) strangers.pop_front();
   }
   EXPECT_TRUE(Ask(HelloOfNode(2), node).ok());
   listener_.reset();
@@ -311,17 +322,41 @@ TEST_F(TrustTest, WhoDialsWithTlsSaysNothingPlainly) {
 TEST_F(TrustTest, AConnectionIsNotHandedToAnotherName) {
   ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "issuer").ok());
   OpenWithTls();
-  const auto token =
-      tls::MintTokenBy(dir_ + "/1/issuer.key",
-                       {.cluster = "shop",
-                        .name = "bob",
-                        .good_until = std::chrono::system_clock::now() + std::chrono::hours(1)});
   RawTls ada(listener_->port(), **tls::Credentials::Load(Make(auth::Role::kReadWrite, "ada")));
   ada.socket.Write(ada.Seal(FrameType::kHello, HelloOfClient()));
-  ada.socket.Write(ada.Seal(FrameType::kHello, HelloOfClient(token.value())));
+  ada.socket.Write(ada.Seal(FrameType::kHello, HelloOfClient(TokenOf("bob"))));
   ada.socket.Write(ada.Seal(FrameType::kRequest, proto::Request()));
   ada.socket.ReadToEnd();
   EXPECT_EQ(listener_->counters().requests, 0U);
+}
+
+// 10,000 connections that each renew a token once a second took a whole loop.
+TEST_F(TrustTest, NobodyWaitsWhileTheTokenOfAnotherIsChecked) {
+  ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "issuer").ok());
+  OpenWithTls();
+  const auto credentials = tls::Credentials::Load(Make(auth::Role::kReadWrite, "ada")).value();
+  const auto ask = [](RawTls* client, std::uint32_t shard) {
+    proto::Request request;
+    request.set_shard(shard);
+    return client->Seal(FrameType::kRequest, request);
+  };
+  RawTls ada(listener_->port(), *credentials);
+  RawTls bob(listener_->port(), *credentials);
+  ada.socket.Write(ada.Seal(FrameType::kHello, HelloOfClient()));
+  ada.socket.Write(ask(&ada, 1));
+  ASSERT_TRUE(within_.requests.Next());
+  for (const char* what : {"the first token", "the next one"}) {
+    const std::string hello = bob.Seal(FrameType::kHello, HelloOfClient(TokenOf("bob")));
+    RunOn(&loop_, [&] {  // The loop finds both at once.
+      bob.socket.Write(hello + ask(&bob, 2));
+      ada.socket.Write(ask(&ada, 1));
+    });
+    for (const char* name : {"ada", "bob"}) {
+      const std::optional<IncomingRequest> request = within_.requests.Next();
+      ASSERT_TRUE(request) << what;
+      EXPECT_EQ(request->who->name, name) << what;
+    }
+  }
 }
 
 TEST_F(TrustTest, ClientsHaveANameOrAreSentAway) {
@@ -344,15 +379,9 @@ TEST_F(TrustTest, ATokenStandsForACertificate) {
   for (const char* file : {tls::kCertificateFile, tls::kKeyFile}) {
     std::filesystem::remove(ada + "/" + file);
   }
-  const auto token =
-      tls::MintTokenBy(dir_ + "/1/issuer.key",
-                       {.cluster = "shop",
-                        .role = auth::Role::kReadOnly,
-                        .name = "visitor",
-                        .good_until = std::chrono::system_clock::now() + std::chrono::hours(1)});
-  ASSERT_TRUE(token.ok()) << token.status().ToString();
-  EXPECT_TRUE(Ask(HelloOfClient(*token), ada).ok());
-  EXPECT_FALSE(Ask(HelloOfClient(token->substr(0, token->size() - 2)), ada).ok());
+  const std::string token = TokenOf("visitor");
+  EXPECT_TRUE(Ask(HelloOfClient(token), ada).ok());
+  EXPECT_FALSE(Ask(HelloOfClient(token.substr(0, token.size() - 2)), ada).ok());
 }
 
 TEST_F(TrustTest, WithoutTlsASecretTellsNodesFromStrangers) {
