@@ -5,6 +5,7 @@
 
 #include "auth/access.h"
 #include "features/features.h"
+#include "meta/events.h"
 #include "meta/plan.h"
 
 namespace ringfort::meta {
@@ -52,7 +53,7 @@ Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& reque
   if (!event.ok()) return event.status();
   // Of operators by certificate the cluster knows only the one who asks.
   const bool locks_out =
-      next.map.access.only_granted || (!asker.empty() && request.name() == asker);
+      next.map.access.only_granted || (!asker.empty() && AsCaller(request.name()) == asker);
   if (locks_out && !auth::HasOperator(next.map.access)) {
     return Status(Code::kConditionFailed,
                   "nobody could operate the cluster any more (first: ringfortctl auth grant NAME "

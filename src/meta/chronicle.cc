@@ -90,7 +90,7 @@ void Chronicle::LookAtClients(const LastNodeReport& news, MonotonicTime now, Nod
   if (const std::uint64_t count = node->denied.TakeNews(news.denied, now); count > 0) {
     lines_.push_back(Name(news.identity.node) + " refused " + std::to_string(count) +
                      (count == 1 ? " request" : " requests") +
-                     " for want of a right: " + news.denied_last);
+                     " for want of a proof or a right: " + news.denied_last);
   }
   if (const std::uint64_t count = node->tokens.TakeNews(news.tokens, now); count > 0) {
     lines_.push_back(Name(news.identity.node) + " took " + std::to_string(count) +

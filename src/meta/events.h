@@ -19,6 +19,10 @@ namespace ringfort::meta {
 
 /// Who makes what no operator asked for.
 inline constexpr std::string_view kByItself = "ringfort";
+/// What stands in the events for a caller of that name: never kByItself.
+inline std::string AsCaller(const std::string& name) {
+  return name == kByItself ? name + " (a caller)" : name;
+}
 /// So many events are kept in each list.
 inline constexpr std::uint64_t kEventsMax = 1000;
 

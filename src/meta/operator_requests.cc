@@ -57,6 +57,7 @@ void MetaPrimary::Handle(proto::MetaRequest request, Answer answer) {
     return answer(
         Status(Code::kOverloaded, "too many requests wait for the meta group (slow down)"));
   }
+  request.set_who(AsCaller(request.who()));
   CutText(kWhoMax, request.mutable_who());
   // The first release asks before it listens.
   const bool listens = request.has_join() && request.join().knows_level() > 0;

@@ -22,6 +22,14 @@ const auth::Access& AccessOf(const MapHolder::Map& map) {
   return map == nullptr ? kBeforeTheCluster : map->access;
 }
 
+/// Who has proved his name is called by that. A node also asks for those who use its page. What it
+/// says of them stands last: a long name is cut at its end.
+std::string NameInEvents(const auth::Identity& who, const std::string& says) {
+  if (who.role != auth::Role::kNode) return who.name;
+  const std::string node = "node " + who.name;
+  return says.empty() || says == node ? node : node + " for " + says;
+}
+
 MonotonicTime DeadlineOf(std::uint32_t timeout_ms, MonotonicTime arrived) {
   return arrived + std::chrono::milliseconds(std::max(1U, timeout_ms));
 }
@@ -189,13 +197,9 @@ void Node::AnswerGets(ShardLoop* loop, IncomingGets* batch, const std::vector<st
 void Node::HandleOperator(Incoming* asked) {
   const ShardId shard(asked->request.shard());
   if (asked->request.has_meta()) {
-    // Who has proved his name is called by that. A node asks for others, whom it names.
     proto::MetaRequest* meta = asked->request.mutable_meta();
-    const auth::Identity* who = asked->who.get();
-    if (who != nullptr && (who->role != auth::Role::kNode || meta->who().empty())) {
-      meta->set_who(who->name);
-    }
-    meta_->Handle(std::move(*asked->request.mutable_meta()), asked->reply);
+    if (asked->who != nullptr) meta->set_who(NameInEvents(*asked->who, meta->who()));
+    meta_->Handle(std::move(*meta), asked->reply);
   } else if (Status fresh = CheckGrantsAreFresh(asked->who.get(), meta_->map_confirmed_at(), Now());
              !fresh.ok()) {
     asked->reply(wire::ErrorResponse(fresh));

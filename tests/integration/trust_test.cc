@@ -114,8 +114,18 @@ TEST_F(TrustTest, EverybodyMayDoWhatHisCertificateSays) {
   EXPECT_EQ(events->back().who, "carol") << "by the certificate, not by what the client says";
   EXPECT_TRUE(Eventually(seconds(10), [&] {
     static_cast<void>(bob.Put("key", "other"));
-    return HasEvent(&carol, "for want of a right: ");
+    return HasEvent(&carol, "for want of a proof or a right: ");
   }));
+  const auto name_of = [&](const std::string& dir, RebalanceAction action) {
+    ClientOptions options = OptionsOf(dir);
+    options.who = "carol";
+    EXPECT_TRUE(Client::Connect(options).value().Rebalance(action).ok());
+    return carol.Events({.list = EventList::kOperators}).value().back().who;
+  };
+  EXPECT_EQ(name_of(Make(auth::Role::kNode, "9"), RebalanceAction::kResume), "node 9 for carol");
+  EXPECT_EQ(name_of(Make(auth::Role::kOperator, "ringfort"), RebalanceAction::kPause),
+            "ringfort (a caller)")
+      << "nobody passes for the cluster itself";
 
   ClientOptions plain = OptionsOf("");
   plain.timeout = seconds(2);

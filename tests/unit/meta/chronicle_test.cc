@@ -118,12 +118,14 @@ TEST_F(ChronicleTest, WhoMayNotIsToldOfOnceAMinute) {
   denied_ = 5;
   EXPECT_THAT(Pass(10s), IsEmpty()) << "another primary has told";
   denied_ = 6;
-  EXPECT_THAT(Pass(2s),
-              ElementsAre("node 1 refused 1 request for want of a right: bob is readonly"));
+  EXPECT_THAT(
+      Pass(2s),
+      ElementsAre("node 1 refused 1 request for want of a proof or a right: bob is readonly"));
   denied_ = 1000;
   EXPECT_THAT(Pass(50s), IsEmpty());
-  EXPECT_THAT(Pass(20s),
-              ElementsAre("node 1 refused 994 requests for want of a right: bob is readonly"));
+  EXPECT_THAT(
+      Pass(20s),
+      ElementsAre("node 1 refused 994 requests for want of a proof or a right: bob is readonly"));
 }
 
 TEST_F(ChronicleTest, LinksAndDisksThatFailAndComeBack) {
