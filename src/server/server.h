@@ -126,6 +126,8 @@ class Server final : private net::RequestHandler {
   std::string said_trouble_;
   /// Nobody proves anything, and others than this machine reach it.
   bool is_open_ = false;
+  /// So it is with its pages only.
+  bool has_open_pages_ = false;
   DescriptorBudget descriptors_;
   // In the order in which they are built; taken apart by the destructor in its own.
   std::unique_ptr<DataDir> dir_;

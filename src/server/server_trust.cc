@@ -76,9 +76,8 @@ Status Server::CheckProtection() {
   } else if (trust_.keyring == nullptr && !http_listen_.empty()) {
     // An address that is none is named when the pages are opened.
     const Result<bool> local_pages = net::IsLocalOnly(http_listen_);
-    if (local_pages.ok() && !*local_pages) {
-      what = "whoever reaches " + http_listen_ + " could see how the cluster is";
-    }
+    has_open_pages_ = local_pages.ok() && !*local_pages;
+    if (has_open_pages_) what = "whoever reaches " + http_listen_ + " could see how the cluster is";
   }
   if (what.empty()) {
     if (flags_.insecure)
@@ -131,6 +130,8 @@ void Server::AddTrustHooks(net::ListenerHooks* hooks) {
 void Server::AddTrustCounters(std::vector<std::pair<std::string, std::uint64_t>>* counters) const {
   counters->emplace_back("closed_untrusted", listener_->counters().closed_untrusted.load());
   counters->emplace_back("unprotected", is_open_ ? 1 : 0);
+  counters->emplace_back("pages_unprotected", has_open_pages_ ? 1 : 0);
+  counters->emplace_back("insecure_flag", flags_.insecure ? 1 : 0);
   const bool half = trust_.also_plain() && (trust_.keyring != nullptr || trust_.secret != nullptr);
   counters->emplace_back("half_protected", half ? 1 : 0);
   if (trust_.keyring == nullptr) return;

@@ -120,6 +120,9 @@ TEST(Findings, ProtectionThatIsWeakOrEnds) {
       Finds(with("unprotected", 1), Severity::kWarning, "node 1 is open to whoever reaches it"));
   EXPECT_TRUE(
       Finds(with("half_protected", 1), Severity::kWarning, "node 1 also takes who proves nothing"));
+  EXPECT_TRUE(Finds(with("pages_unprotected", 1), Severity::kWarning,
+                    "the pages of node 1 are open to whoever reaches them"));
+  EXPECT_TRUE(Finds(with("insecure_flag", 1), Severity::kWarning, "node 1 runs with --insecure"));
   EXPECT_TRUE(Finds(with("tls_files_refused", 1), Severity::kWarning,
                     "node 1 cannot use its new certificate files"));
   EXPECT_TRUE(Finds(with("certificate_expires_in_s", 0), Severity::kCritical,

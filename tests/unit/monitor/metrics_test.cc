@@ -52,6 +52,8 @@ proto::NodeStatus SomeStatus() {
                            "certificate_expires_in_s",
                            "tls_files_refused",
                            "unprotected",
+                           "pages_unprotected",
+                           "insecure_flag",
                            "half_protected",
                            "log_lines_dropped",
                            "slow_requests",

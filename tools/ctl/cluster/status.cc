@@ -141,6 +141,9 @@ void PrintProtection(const Survey& survey, std::ostream& out) {
     if (report.Counter("unprotected") == 1U || report.Counter("half_protected") == 1U) {
       out << "INSECURE: node " << report.node.id
           << " takes clients or peers that prove nothing (see ringfortctl doctor)\n";
+    } else if (report.Counter("pages_unprotected") == 1U || report.Counter("insecure_flag") == 1U) {
+      out << "INSECURE: node " << report.node.id
+          << " runs with --insecure, or shows its pages to everybody (see ringfortctl doctor)\n";
     }
     if (const auto seconds = report.Counter("certificate_expires_in_s")) {
       by_days_left.emplace(*seconds / 86'400, report.node.id);

@@ -252,6 +252,18 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, Findin
                            "its own machine",
                            "give the nodes certificates (ringfortctl help certs init)"});
     }
+    if (counter.name == "pages_unprotected") {
+      findings->push_back(
+          {Severity::kWarning, "the pages of " + name + " are open to whoever reaches them",
+           "it has no certificates, and --http_listen is for others than its own machine",
+           "give the nodes certificates (ringfortctl help certs init)"});
+    }
+    if (counter.name == "insecure_flag" && report.Counter("unprotected") != 1U &&
+        report.Counter("pages_unprotected") != 1U) {
+      findings->push_back({Severity::kWarning, name + " runs with --insecure",
+                           "it would also start without its protection",
+                           "start it without that flag"});
+    }
     if (counter.name == "tls_files_refused") {
       findings->push_back({Severity::kWarning, name + " cannot use its new certificate files",
                            "the old ones count, so what was revoked since is still taken; and it "
