@@ -32,25 +32,33 @@ std::string Value(int i) {
   return value;
 }
 
-/// One bit in the middle of each table that holds more than a few entries, or of the largest.
-void DamageTables(const std::filesystem::path& data, bool all) {
+std::vector<std::filesystem::path> TablesIn(const std::filesystem::path& data) {
   std::vector<std::filesystem::path> tables;
   for (const auto& entry : std::filesystem::directory_iterator(data)) {
     if (entry.path().extension() == ".sst") tables.push_back(entry.path());
   }
+  return tables;
+}
+
+void FlipBit(const std::filesystem::path& table, std::uintmax_t at) {
+  std::fstream file(table, std::ios::in | std::ios::out | std::ios::binary);
+  file.seekg(static_cast<std::streamoff>(at));
+  const char byte = static_cast<char>(file.get() ^ 1);
+  file.seekp(static_cast<std::streamoff>(at));
+  file.put(byte);
+  ASSERT_TRUE(file.good()) << table;
+}
+
+/// One bit in the middle of each table that holds more than a few entries, or of the largest.
+void DamageTables(const std::filesystem::path& data, bool all) {
+  std::vector<std::filesystem::path> tables = TablesIn(data);
   ASSERT_FALSE(tables.empty()) << "nothing was flushed";
   std::ranges::sort(tables, {},
                     [](const auto& table) { return std::filesystem::file_size(table); });
   if (!all) tables.erase(tables.begin(), tables.end() - 1);
   for (const auto& table : tables) {
     const auto bytes = std::filesystem::file_size(table);
-    if (all && bytes < 20'000) continue;
-    std::fstream file(table, std::ios::in | std::ios::out | std::ios::binary);
-    file.seekg(static_cast<std::streamoff>(bytes / 2));
-    const char byte = static_cast<char>(file.get() ^ 1);
-    file.seekp(static_cast<std::streamoff>(bytes / 2));
-    file.put(byte);
-    ASSERT_TRUE(file.good()) << table;
+    if (!all || bytes >= 20'000) FlipBit(table, bytes / 2);
   }
 }
 
@@ -103,6 +111,26 @@ TEST(DamagedData, AreFoundByAVerifyAndRepairedInPlaceWithoutAnError) {
     EXPECT_EQ(read->value, Value(i));
   }
   EXPECT_TRUE(cluster.Runs(3)) << "the node never stopped";
+}
+
+// So few entries that a table is one block, and the applied mark lies in it. The node stopped.
+TEST(DamagedData, UnderTheAppliedMarkStopNoNode) {
+  LocalCluster cluster(3, 1);
+  cluster.StartAll();
+  Client client = cluster.Connect(seconds(10));
+  ASSERT_TRUE(client.Put("key", "value", {.timeout = seconds(60)}).ok());
+  ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster.CaughtUp(client); }));
+  ASSERT_EQ(cluster.Stop(3), 0);
+  for (const auto& table : TablesIn(cluster.data_dir(3) / "data")) FlipBit(table, 10);
+  cluster.Start(3);
+  ASSERT_TRUE(Eventually(seconds(60), [&] {
+    return cluster.CaughtUp(client) && NobodyIsDamaged(client, {3});
+  })) << cluster.Output(3);
+  EXPECT_THAT(cluster.Output(3), HasSubstr(".sst")) << "the file is named";
+  cluster.Kill(1);
+  EXPECT_TRUE(client.Put("other", "value").ok());
+  EXPECT_EQ(client.Get("key").value().value, "value");
+  EXPECT_TRUE(cluster.Runs(3));
 }
 
 // Two of three copies of every shard are damaged at once. Each shard goes on, since nobody leaves.

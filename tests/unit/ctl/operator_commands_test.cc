@@ -230,7 +230,7 @@ TEST_F(OperatorCommands, TransferWaitsUntilTheNodeLeads) {
   EXPECT_THAT(cluster_->transfers, ElementsAre(std::pair(1U, 3U), std::pair(4U, 2U)));
   const Outcome late = Ctl({"transfer", "2", "3", "--wait", "--timeout=1ms"});
   EXPECT_EQ(late.code, 1);
-  EXPECT_THAT(late.err, HasSubstr("after 1 ms node 1 leads it"));
+  EXPECT_THAT(late.err, HasSubstr("after 1 ms node 1 leads it; the order stands"));
   const Json json = Json::parse(Ctl({"transfer", "2", "3", "--format=json"}).out);
   EXPECT_EQ(json["shard"], 2);
   EXPECT_EQ(json["node"], 3);
