@@ -271,6 +271,9 @@ void Raft::RetryReplication(MonotonicTime now) {
     if (progress.fetching) continue;
     const bool overdue =
         progress.asked_at == kNever || now - progress.asked_at >= options_.retry_after;
+    // That it is sure again [log.trusted-again], or whole and fit to lead [member.damaged-primary],
+    // a follower says only once; and no write may come to ask it.
+    const bool may_have_news = progress.commit_known < commit_ || !progress.counted || damaged_;
     if (progress.wants_snapshot && progress.snapshot.MayOrder(now))
       leading_.replicate_wanted = true;
     // What can no longer be sent again is not waited for.
@@ -292,7 +295,7 @@ void Raft::RetryReplication(MonotonicTime now) {
       }
     } else if (!progress.inflights.empty()) {
       if (overdue) progress.ProbeBehindInflights();
-    } else if (progress.commit_sent < commit_ || (overdue && progress.commit_known < commit_)) {
+    } else if (progress.commit_sent < commit_ || (overdue && may_have_news)) {
       SendAppend(now, follower, progress, {});
     }
     if (progress.next <= log_.last_index() || progress.state == Progress::State::kProbe) {
