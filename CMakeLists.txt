@@ -22,10 +22,12 @@ option(RINGFORT_WARNINGS_ARE_ERRORS "Fail the build on a warning" OFF)
 option(RINGFORT_BUILD_TESTS "Build the tests" ON)
 option(RINGFORT_BUILD_FUZZERS "Build the fuzz targets (needs clang)" OFF)
 set(RINGFORT_SANITIZE "" CACHE STRING "Sanitizers for every target: address,undefined or thread")
+set(RINGFORT_PGO "" CACHE STRING "The step of a profile-guided build with GCC: generate or use")
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/scripts/cmake)
 include(GNUInstallDirs)
 include(RingfortDependencies)
+include(RingfortPgo)
 include(RingfortTargets)
 
 add_subdirectory(proto)
