@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -121,14 +122,21 @@ TEST(DamagedData, UnderTheAppliedMarkStopNoNode) {
   ASSERT_TRUE(client.Put("key", "value", {.timeout = seconds(60)}).ok());
   ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster.CaughtUp(client); }));
   ASSERT_EQ(cluster.Stop(3), 0);
-  for (const auto& table : TablesIn(cluster.data_dir(3) / "data")) FlipBit(table, 10);
+  for (const auto& table : TablesIn(cluster.data_dir(3) / "data")) {
+    // A table names its column family. With the store's own damaged, the node gives up all it has.
+    std::ostringstream bytes;
+    bytes << std::ifstream(table, std::ios::binary).rdbuf();
+    if (bytes.str().find("shard-0-") != std::string::npos) FlipBit(table, 10);
+  }
   cluster.Start(3);
   ASSERT_TRUE(Eventually(seconds(60), [&] {
-    return cluster.CaughtUp(client) && NobodyIsDamaged(client, {3});
+    return cluster.Output(3).find("shard 0: repaired") != std::string::npos &&
+           cluster.CaughtUp(client) && NobodyIsDamaged(client, {3});
   })) << cluster.Output(3);
+  EXPECT_THAT(cluster.Output(3), Not(HasSubstr("begins without replicas")));
   EXPECT_THAT(cluster.Output(3), HasSubstr(".sst")) << "the file is named";
   cluster.Kill(1);
-  EXPECT_TRUE(client.Put("other", "value").ok());
+  ASSERT_TRUE(client.Put("other", "value").ok());
   EXPECT_EQ(client.Get("key").value().value, "value");
   EXPECT_TRUE(cluster.Runs(3));
 }
