@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/integration/local_cluster.h"
+#include "tests/unit/rocks/flip_byte.h"
 
 namespace ringfort::integration {
 namespace {
@@ -41,15 +42,6 @@ std::vector<std::filesystem::path> TablesIn(const std::filesystem::path& data) {
   return tables;
 }
 
-void FlipBit(const std::filesystem::path& table, std::uintmax_t at) {
-  std::fstream file(table, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(static_cast<std::streamoff>(at));
-  const char byte = static_cast<char>(file.get() ^ 1);
-  file.seekp(static_cast<std::streamoff>(at));
-  file.put(byte);
-  ASSERT_TRUE(file.good()) << table;
-}
-
 /// One bit in the middle of each table that holds more than a few entries, or of the largest.
 void DamageTables(const std::filesystem::path& data, bool all) {
   std::vector<std::filesystem::path> tables = TablesIn(data);
@@ -59,7 +51,7 @@ void DamageTables(const std::filesystem::path& data, bool all) {
   if (!all) tables.erase(tables.begin(), tables.end() - 1);
   for (const auto& table : tables) {
     const auto bytes = std::filesystem::file_size(table);
-    if (!all || bytes >= 20'000) FlipBit(table, bytes / 2);
+    if (!all || bytes >= 20'000) FlipByte(table, bytes / 2);
   }
 }
 
@@ -126,7 +118,7 @@ TEST(DamagedData, UnderTheAppliedMarkStopNoNode) {
     // A table names its column family. With the store's own damaged, the node gives up all it has.
     std::ostringstream bytes;
     bytes << std::ifstream(table, std::ios::binary).rdbuf();
-    if (bytes.str().find("shard-0-") != std::string::npos) FlipBit(table, 10);
+    if (bytes.str().find("shard-0-") != std::string::npos) FlipByte(table, 10);
   }
   cluster.Start(3);
   ASSERT_TRUE(Eventually(seconds(60), [&] {

@@ -3,7 +3,6 @@
 
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 
 #include "base/check.h"
 
@@ -32,15 +31,6 @@ std::vector<std::string> ScratchDir::data_files() const {
     if (file.path().extension() == ".sst") files.push_back(file.path());
   }
   return files;
-}
-
-void FlipByte(const std::string& path, std::uint64_t at) {
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(static_cast<std::streamoff>(at));
-  const char byte = static_cast<char>(file.get() ^ 0x40);
-  file.seekp(static_cast<std::streamoff>(at));
-  file.put(byte);
-  RF_CHECK(file.good()) << path;
 }
 
 }  // namespace ringfort::rocks

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "rocks/rocks_store.h"
+#include "tests/unit/rocks/flip_byte.h"
 
 namespace ringfort::rocks {
 
@@ -32,8 +33,5 @@ class ScratchDir {
 inline storage::Applied At(std::uint64_t index) {
   return {LogIndex(index), Term(1)};
 }
-
-/// Changes one bit of a file, as a bad disk does.
-void FlipByte(const std::string& path, std::uint64_t at);
 
 }  // namespace ringfort::rocks

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "server/stores.h"
+#include "tests/unit/rocks/flip_byte.h"
 
 namespace ringfort::server {
 
@@ -65,14 +66,6 @@ class StoresTest : public testing::Test {
     update.generation = storage::Generation(1);
     stores.log->Append({update}, [](const Status&) {});
     EXPECT_TRUE(stores.log->Sync().ok());
-  }
-  static void FlipByte(const fs::path& path, std::uint64_t at) {
-    std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-    file.seekg(static_cast<std::streamoff>(at));
-    const char byte = static_cast<char>(file.get() ^ 0x40);
-    file.seekp(static_cast<std::streamoff>(at));
-    file.put(byte);
-    ASSERT_TRUE(file.good()) << path;
   }
   void DamageLog() { FlipByte(path_ / "log/segment-00000000000000000001", 4096 + 60); }
 
