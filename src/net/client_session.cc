@@ -233,7 +233,11 @@ bool ClientSession::TakeHello(const wire::Frame& frame, MonotonicTime now) {
   // As long as a first one at most: it waits outside the budget of memory.
   if (frame.payload.size() > limits::kFrameBeforeHandshakeMax ||
       !hello.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
-    return TakeWaiting();
+    connection_->SayGoodbye(CloseReason{Kind::kMalformed,
+                                        {Code::kInvalidArgument,
+                                         "the hello with the next token is too long or cannot be "
+                                         "read (a token has at most 8 KiB)"}});
+    return true;
   }
   JudgeClientOffLoop(shared_, connection_, std::move(hello),
                      [self = shared_from_this()](Judged who) {
@@ -244,7 +248,13 @@ bool ClientSession::TakeHello(const wire::Frame& frame, MonotonicTime now) {
 }
 
 void ClientSession::OnRenewed(Judged who) {
-  if (!who.ok() || *who == nullptr) return;
+  if (!who.ok()) {
+    // The token of before holds for as long as it did, and the next one may be good.
+    if (shared_->hooks.on_untrusted) shared_->hooks.on_untrusted(connection_->remote());
+    return shared_->hooks.on_event("refused the next token of " + who_->name + " from " +
+                                   connection_->remote() + ": " + who.status().ToString());
+  }
+  if (*who == nullptr) return;
   // Its place, its share and its allowance are those of the first name.
   if ((*who)->name != who_->name) {
     return connection_->SayGoodbye(

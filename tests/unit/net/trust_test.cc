@@ -330,6 +330,23 @@ TEST_F(TrustTest, AConnectionIsNotHandedToAnotherName) {
   EXPECT_EQ(listener_->counters().requests, 0U);
 }
 
+TEST_F(TrustTest, ANextTokenThatIsNotTakenIsToldOf) {
+  ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "issuer").ok());
+  OpenWithTls();
+  const auto credentials = tls::Credentials::Load(Make(auth::Role::kReadWrite, "ada")).value();
+  RawTls bob(listener_->port(), *credentials);
+  bob.socket.Write(bob.Seal(FrameType::kHello, HelloOfClient(TokenOf("bob"))));
+  bob.socket.Write(bob.Seal(FrameType::kHello, HelloOfClient("no token")));
+  ASSERT_THAT(events_.Next(), testing::Optional(HasSubstr("the next token of bob")));
+  bob.socket.Write(bob.Seal(FrameType::kRequest, proto::Request()));
+  const std::optional<IncomingRequest> request = within_.requests.Next();
+  ASSERT_TRUE(request) << "the token of before still holds";
+  EXPECT_EQ(request->who->name, "bob");
+  const std::string endless(limits::kFrameBeforeHandshakeMax, 'x');
+  bob.socket.Write(bob.Seal(FrameType::kHello, HelloOfClient(endless)));
+  EXPECT_THAT(events_.Next(), testing::Optional(HasSubstr("at most 8 KiB")));
+}
+
 // 10,000 connections that each renew a token once a second took a whole loop.
 TEST_F(TrustTest, NobodyWaitsWhileTheTokenOfAnotherIsChecked) {
   ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "issuer").ok());
