@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "auth/access.h"
+#include "auth/rights.h"
 #include "features/features.h"
-#include "meta/events.h"
 #include "meta/plan.h"
 
 namespace ringfort::meta {
@@ -42,7 +42,7 @@ Result<std::string> Make(const proto::ChangeAccess& request, auth::Access* acces
 }  // namespace
 
 Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& request,
-                            const std::string& asker) {
+                            const auth::Identity* asker) {
   if (state.map.feature_level < features::kAccess) {
     return Status(Code::kUnsupported,
                   "the cluster's feature level knows no grants (first: ringfortctl upgrade "
@@ -51,9 +51,10 @@ Result<Change> ChangeAccess(const State& state, const proto::ChangeAccess& reque
   State next = state;
   Result<std::string> event = Make(request, &next.map.access);
   if (!event.ok()) return event.status();
-  // Of operators by certificate the cluster knows only the one who asks.
+  // Of operators by certificate, token or group the cluster knows only the one who asks.
   const bool locks_out =
-      next.map.access.only_granted || (!asker.empty() && AsCaller(request.name()) == asker);
+      next.map.access.only_granted ||
+      (asker != nullptr && !auth::Check(next.map.access, *asker, auth::Right::kOperate).ok());
   if (locks_out && !auth::HasOperator(next.map.access)) {
     return Status(Code::kConditionFailed,
                   "nobody could operate the cluster any more (first: ringfortctl auth grant NAME "

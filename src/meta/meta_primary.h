@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "auth/identity.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "env/loop.h"
@@ -90,13 +91,16 @@ class MetaPrimary {
   void OnReport(const env::PeerIdentity& from, const proto::NodeReport& report);
   /// The node is at `address` (HOST:PORT), as it says itself.
   void OnAddress(const env::PeerIdentity& from, const std::string& address);
-  /// kUnavailable while the state is being read; else what changes.h says.
-  void Handle(proto::MetaRequest request, Answer answer);
+  /// kUnavailable while the state is being read; else what changes.h says. `asker`: who has proved
+  /// to be the one who asks, or null.
+  void Handle(proto::MetaRequest request, Answer answer,
+              std::shared_ptr<const auth::Identity> asker = nullptr);
 
  private:
   struct Task {
     proto::MetaRequest request;
     Answer answer;
+    std::shared_ptr<const auth::Identity> asker;
   };
 
   /// What is answered while nothing is known.
@@ -132,7 +136,7 @@ class MetaPrimary {
                    const Answer& answer);
   void RunFinalize(const std::string& who, bool dry_run, const Answer& answer);
   [[nodiscard]] proto::MetaReply AccessNow() const;
-  void RunChangeAccess(const proto::MetaRequest& request, const Answer& answer);
+  void RunChangeAccess(const Task& task);
   void ListEvents(const proto::GetEvents& request, const Answer& answer);
   struct EventReading;
   void ReadEvents(std::shared_ptr<EventReading> reading);

@@ -51,7 +51,8 @@ Status CheckWho(const proto::JoinCluster& join, const Result<env::PeerIdentity>&
 
 }  // namespace
 
-void MetaPrimary::Handle(proto::MetaRequest request, Answer answer) {
+void MetaPrimary::Handle(proto::MetaRequest request, Answer answer,
+                         std::shared_ptr<const auth::Identity> asker) {
   if (state_ == nullptr) return answer(NotReady());
   if (tasks_.size() + identifying_ >= kTasksMax) {
     return answer(
@@ -61,8 +62,9 @@ void MetaPrimary::Handle(proto::MetaRequest request, Answer answer) {
   CutText(kWhoMax, request.mutable_who());
   // The first release asks before it listens.
   const bool listens = request.has_join() && request.join().knows_level() > 0;
-  if (listens) return Identify({std::move(request), std::move(answer)});
-  Queue({std::move(request), std::move(answer)});
+  Task task{std::move(request), std::move(answer), std::move(asker)};
+  if (listens) return Identify(std::move(task));
+  Queue(std::move(task));
 }
 
 void MetaPrimary::Queue(Task task) {
@@ -135,7 +137,7 @@ void MetaPrimary::Run(Task task) {
       dry_run = request.rebalance().kind() == proto::Rebalance::DRY_RUN;
       break;
     case proto::MetaRequest::kGetAccess: return answer(AccessNow());
-    case proto::MetaRequest::kChangeAccess: return RunChangeAccess(request, answer);
+    case proto::MetaRequest::kChangeAccess: return RunChangeAccess(task);
     case proto::MetaRequest::kFinalizeUpgrade:
       return RunFinalize(request.who(), request.finalize_upgrade().dry_run(), answer);
     default: break;
@@ -174,11 +176,12 @@ proto::MetaReply MetaPrimary::AccessNow() const {
   return reply;
 }
 
-void MetaPrimary::RunChangeAccess(const proto::MetaRequest& request, const Answer& answer) {
-  Result<Change> change = ChangeAccess(*state_, request.change_access(), request.who());
+void MetaPrimary::RunChangeAccess(const Task& task) {
+  const auto& [request, answer, asker] = task;
+  Result<Change> change = ChangeAccess(*state_, request.change_access(), asker.get());
   if (!change.ok()) return answer(change.status());
   Make(request.who(), std::move(change->next), {change->event},
-       [this, answer](const Status& status) {
+       [this, answer = answer](const Status& status) {
          if (!status.ok()) return answer(status);
          SendHeartbeats();  // Every node asks for the new map at once.
          answer(AccessNow());

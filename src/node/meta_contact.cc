@@ -172,15 +172,16 @@ void MetaContact::OnOrder(NodeId from, const proto::ShardOrder& order) {
   });
 }
 
-void MetaContact::Handle(proto::MetaRequest request, const replica::Reply& reply) {
+void MetaContact::Handle(proto::MetaRequest request, std::shared_ptr<const auth::Identity> asker,
+                         const replica::Reply& reply) {
   if (!stopped_ && primary_.leads()) {
-    primary_.Handle(std::move(request), [reply](Result<proto::MetaReply> answer) {
+    const auto on_answer = [reply](Result<proto::MetaReply> answer) {
       if (!answer.ok()) return reply(wire::ErrorResponse(answer.status()));
       proto::Response answered;
       *answered.mutable_meta() = *std::move(answer);
       reply(std::move(answered));
-    });
-    return;
+    };
+    return primary_.Handle(std::move(request), on_answer, std::move(asker));
   }
   if (leader_ != NodeId() && leader_ != node_.self.node && node_.map->HearsMeta()) {
     proto::Response response =

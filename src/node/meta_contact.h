@@ -65,7 +65,8 @@ class MetaContact {
   /// When the meta group last said that it has no newer map than this node.
   [[nodiscard]] MonotonicTime map_confirmed_at() const { return map_confirmed_at_; }
   /// What an operator asks.
-  void Handle(proto::MetaRequest request, const replica::Reply& reply);
+  void Handle(proto::MetaRequest request, std::shared_ptr<const auth::Identity> asker,
+              const replica::Reply& reply);
 
  private:
   meta::MetaPrimary::Services PrimaryServices();

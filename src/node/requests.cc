@@ -199,7 +199,7 @@ void Node::HandleOperator(Incoming* asked) {
   if (asked->request.has_meta()) {
     proto::MetaRequest* meta = asked->request.mutable_meta();
     if (asked->who != nullptr) meta->set_who(NameInEvents(*asked->who, meta->who()));
-    meta_->Handle(std::move(*meta), asked->reply);
+    meta_->Handle(std::move(*meta), asked->who, asked->reply);
   } else if (Status fresh = CheckGrantsAreFresh(asked->who.get(), meta_->map_confirmed_at(), Now());
              !fresh.ok()) {
     asked->reply(wire::ErrorResponse(fresh));

@@ -217,6 +217,26 @@ TEST_F(TrustTest, WhatIsGrantedHoldsWithinASecond) {
   EXPECT_EQ(access->grantees[0].name, "carol");
 }
 
+TEST_F(TrustTest, TheOnlyOperatorDoesNotLockHisGroupOut) {
+  StartWithTls();
+  Connect(Make(auth::Role::kReadOnly, "ada"));
+  ClientOptions options = OptionsOf(certs_ + "/ada");
+  options.token = [this] {
+    return tls::MintTokenBy(certs_ + "/issuer.key",
+                            {.cluster = "test",
+                             .role = auth::Role::kOperator,
+                             .name = "carol",
+                             .groups = {"@ops"},
+                             .good_until = std::chrono::system_clock::now() + seconds(600)})
+        .value();
+  };
+  Client carol = Client::Connect(options).value();
+  AccessChange change{.kind = AccessChange::Kind::kGrant, .name = "@ops", .role = "readonly"};
+  EXPECT_EQ(carol.ChangeAccess(change).status().code(), Code::kConditionFailed);
+  change.name = "@billing";
+  EXPECT_TRUE(carol.ChangeAccess(change).ok());
+}
+
 // Also on the connections that are open.
 TEST_F(TrustTest, ARevokedCertificateIsShutOut) {
   StartWithTls();

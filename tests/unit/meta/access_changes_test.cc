@@ -53,13 +53,29 @@ TEST(AccessChanges, BelowItsLevelNothingIsGranted) {
 }
 
 TEST(AccessChanges, AnOperatorByCertificateDoesNotLockHimselfOut) {
+  const auth::Identity ada{.role = auth::Role::kOperator, .name = "ada"};
   State state = AtLevel(features::kAccess);
-  EXPECT_EQ(ChangeAccess(state, Grant("ada", "guest"), "ada").status().code(),
+  EXPECT_EQ(ChangeAccess(state, Grant("ada", "guest"), &ada).status().code(),
             Code::kConditionFailed);
-  EXPECT_TRUE(ChangeAccess(state, Grant("ada", "operator"), "ada").ok());
-  EXPECT_TRUE(ChangeAccess(state, Grant("bob", "guest"), "ada").ok());
-  state = ChangeAccess(state, Grant("bob", "operator"), "ada")->next;
-  EXPECT_TRUE(ChangeAccess(state, Grant("ada", "guest"), "ada").ok());
+  EXPECT_TRUE(ChangeAccess(state, Grant("ada", "operator"), &ada).ok());
+  EXPECT_TRUE(ChangeAccess(state, Grant("bob", "guest"), &ada).ok());
+  state = ChangeAccess(state, Grant("bob", "operator"), &ada)->next;
+  EXPECT_TRUE(ChangeAccess(state, Grant("ada", "guest"), &ada).ok());
+}
+
+TEST(AccessChanges, AnOperatorDoesNotLockHimselfOutByHisGroup) {
+  auth::Identity ada{.role = auth::Role::kOperator, .name = "ada", .groups = {"@ops"}};
+  State state = AtLevel(features::kAccess);
+  EXPECT_EQ(ChangeAccess(state, Grant("@ops", "readonly"), &ada).status().code(),
+            Code::kConditionFailed);
+  EXPECT_TRUE(ChangeAccess(state, Grant("@billing", "readonly"), &ada).ok());
+
+  state = ChangeAccess(state, Grant("@ops", "operator"), &ada)->next;
+  ada.role = auth::Role::kGuest;
+  const proto::ChangeAccess revoke = Of(proto::ChangeAccess::REVOKE, "@ops");
+  EXPECT_EQ(ChangeAccess(state, revoke, &ada).status().code(), Code::kConditionFailed);
+  state = ChangeAccess(state, Grant("bob", "operator"), &ada)->next;
+  EXPECT_TRUE(ChangeAccess(state, revoke, &ada).ok());
 }
 
 TEST(AccessChanges, TheLastOperatorStays) {
