@@ -70,6 +70,8 @@ FeatureLevel LevelOf(const wire::Write& write) {
 
 void Replica::SubmitWrite(Request write) {
   if (write.body.has_open_session()) {
+    // Tries that can open nothing do not count: a client makes many while it looks for a primary.
+    if (raft_.role() != raft::Role::kPrimary) return write.reply(NotPrimary(Effect::kNotApplied));
     const Duration wait = opening_rate_.Take(write.caller_left.get(), write.address, host_->Now());
     if (wait > Duration(0)) return write.reply(wire::ErrorResponse(TooManySessions(wait)));
   }

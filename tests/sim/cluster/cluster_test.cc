@@ -57,6 +57,7 @@ TEST(HostilePeersTest, HarmNobodyElse) {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     WorldOptions options = Options(seed);
     options.hostile = true;
+    options.safety_phase = std::chrono::seconds(30);
     options.spares = seed % 4 == 0 ? 2 : 0;
     std::cout << "again: " << RepeatCommand(options) << std::endl;
     const Outcome outcome = RunWorld(options);

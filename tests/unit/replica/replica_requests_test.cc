@@ -193,6 +193,17 @@ TEST_F(Primary, TakesSessionsOfOneConnectionAtAPace) {
   EXPECT_EQ(flood.back()->response.error().retry_after_ms(), 250U);
 }
 
+// A client that tried again and again while a shard had no majority was told that it floods.
+TEST_F(Primary, ThatHasSteppedDownCountsNoSessions) {
+  world_.replica().StepDown(world_.Now());
+  const auto caller_left = std::make_shared<const std::atomic<bool>>(false);
+  for (int i = 0; i < 20; ++i) {
+    const auto open = world_.Ask(OpenRequest(), std::chrono::hours(1), false, caller_left);
+    world_.RunReadyPasses();
+    ExpectNotPrimary(*open, Effect::kNotApplied);
+  }
+}
+
 class PrimaryWithLittleRoom : public Primary {
  protected:
   PrimaryWithLittleRoom() : Primary({.options = LittleRoom(/*lease_reads=*/false, 1)}) {}
