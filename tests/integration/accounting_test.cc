@@ -16,8 +16,7 @@ TEST_F(Accounting, OfKillsOfThePrimaryAgainAndAgain) {
     ASSERT_TRUE(Eventually(seconds(20), [&] { return cluster_.Serves(admin); })) << "kill " << kill;
     ASSERT_TRUE(Eventually(seconds(20), [&] { return Acked() > before + 50; })) << "kill " << kill;
     cluster_.Start(victim);
-    ASSERT_TRUE(Eventually(seconds(30),
-                           [&] { return cluster_.CaughtUp(admin) || Acked() > before + 2000; }))
+    ASSERT_TRUE(cluster_.CatchesUp(admin, seconds(30)))
         << "kill " << kill << ": node " << victim << " does not catch up";
   }
   StopWriters();
@@ -32,9 +31,11 @@ TEST_F(Accounting, OfAllNodesKilledAtOnce) {
         << "round " << round;
     for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Kill(node);
     cluster_.StartAll();
-    ASSERT_TRUE(Eventually(seconds(60), [this] { return CaughtUp(); })) << "round " << round;
+    Client admin = cluster_.Connect();
+    ASSERT_TRUE(cluster_.CatchesUp(admin, seconds(60))) << "round " << round;
   }
   StopWriters();
+  ASSERT_TRUE(Eventually(seconds(30), [this] { return CaughtUp(); }));
   Account();
 }
 

@@ -69,7 +69,7 @@ TEST_F(FaultyDisk, ThatStallsLeadsNothing) {
   Client admin = cluster_.Connect();
   auto best = Clock::duration::max();
   for (int round = 0; round < 3; ++round) {
-    ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.CaughtUp(admin) || Acked() > 500; }));
+    ASSERT_TRUE(cluster_.CatchesUp(admin, seconds(60))) << "round " << round;
     const std::uint32_t victim = cluster_.Busiest(admin);
     const auto begin = Clock::now();
     Break(victim, "log/", 0);
@@ -86,6 +86,7 @@ TEST_F(FaultyDisk, ThatStallsLeadsNothing) {
       EXPECT_NE(replica.role, ReplicaRole::kPrimary) << "shard " << replica.shard;
     }
     EXPECT_TRUE(cluster_.Runs(victim));
+    EXPECT_FALSE(cluster_.CatchesUp(admin, milliseconds(300))) << "its log takes nothing";
     Mend();
   }
   RecordProperty("best_ms", static_cast<int>(best / milliseconds(1)));

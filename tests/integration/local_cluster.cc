@@ -12,6 +12,33 @@
 #include "base/check.h"
 
 namespace ringfort::integration {
+namespace {
+
+/// By shard and term: where the primary's log ended when it was first seen to serve.
+using LogEnds = std::map<std::pair<std::uint32_t, std::uint64_t>, std::uint64_t>;
+
+/// Every node is up, every shard is served, and every follower votes and holds its primary's log up
+/// to `ends`. Adds the primaries that are new to it.
+bool FollowersHold(Client& client, LogEnds* ends) {
+  auto map = client.Map();
+  if (!map.ok()) return false;
+  std::vector<bool> held(map->shards.size());
+  for (const NodeView& node : map->nodes) {
+    auto status = client.NodeStatus(node.id, {.timeout = std::chrono::seconds(2)});
+    if (!status.ok()) return false;
+    for (const ReplicaView& replica : status->replicas) {
+      if (!replica.serving) continue;
+      const std::uint64_t end =
+          ends->try_emplace({replica.shard, replica.term}, replica.last).first->second;
+      held[replica.shard] = std::ranges::all_of(replica.followers, [end](const auto& follower) {
+        return follower.alive && !follower.learner && follower.match >= end;
+      });
+    }
+  }
+  return std::ranges::all_of(held, std::identity());
+}
+
+}  // namespace
 
 bool Eventually(std::chrono::milliseconds limit, const std::function<bool()>& holds) {
   const auto end = std::chrono::steady_clock::now() + limit;
@@ -162,21 +189,13 @@ bool LocalCluster::Serves(Client& client) const {
 }
 
 bool LocalCluster::CaughtUp(Client& client) const {
-  auto map = client.Map();
-  if (!map.ok()) return false;
-  std::vector<bool> served(map->shards.size());
-  for (const NodeView& node : map->nodes) {
-    auto status = client.NodeStatus(node.id, {.timeout = std::chrono::seconds(2)});
-    if (!status.ok()) return false;
-    for (const ReplicaView& replica : status->replicas) {
-      if (!replica.serving) continue;
-      served[replica.shard] = true;
-      for (const FollowerView& follower : replica.followers) {
-        if (!follower.alive || follower.learner || follower.lag_entries != 0) return false;
-      }
-    }
-  }
-  return std::all_of(served.begin(), served.end(), [](bool serves) { return serves; });
+  LogEnds ends;
+  return FollowersHold(client, &ends);
+}
+
+bool LocalCluster::CatchesUp(Client& client, std::chrono::milliseconds limit) const {
+  LogEnds ends;
+  return Eventually(limit, [&] { return FollowersHold(client, &ends); });
 }
 
 std::uint32_t LocalCluster::Busiest(Client& client) const {

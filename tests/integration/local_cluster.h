@@ -78,8 +78,11 @@ class LocalCluster {
   [[nodiscard]] Client Connect(std::chrono::milliseconds timeout = std::chrono::seconds(5)) const;
   /// Every shard has a primary that serves.
   [[nodiscard]] bool Serves(Client& client) const;
-  /// In addition, every node is up and every follower has what its primary has.
+  /// In addition, every node is up and every follower has what its primary has. While writes go on
+  /// that is true only by chance: use CatchesUp.
   [[nodiscard]] bool CaughtUp(Client& client) const;
+  /// Waits at most `limit` until the same holds for what each primary had when it was first seen.
+  [[nodiscard]] bool CatchesUp(Client& client, std::chrono::milliseconds limit) const;
   /// The node that leads the most shards.
   [[nodiscard]] std::uint32_t Busiest(Client& client) const;
 
