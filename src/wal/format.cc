@@ -155,11 +155,13 @@ void AppendRecord(const Record& record, std::uint64_t seed, std::string* out) {
   out->resize(start + record.stored_bytes());
 }
 
-std::optional<Record> DecodeTrustedRecord(std::string_view bytes) {
+std::optional<Record> DecodeRecord(std::string_view bytes, std::uint64_t seed) {
   if (bytes.size() < kRecordHeaderBytes) return std::nullopt;
   const char* at = bytes.data();
   const auto payload_bytes = LoadLittle<std::uint32_t>(at + 32);
   if (bytes.size() < Record::StoredBytes(payload_bytes)) return std::nullopt;
+  const std::string_view checked = bytes.substr(8, kRecordHeaderBytes - 8 + payload_bytes);
+  if (LoadLittle<std::uint64_t>(at) != Hash64(checked, seed)) return std::nullopt;
   const auto type = static_cast<std::uint8_t>(at[8]);
   const auto kind = static_cast<std::uint8_t>(at[9]);
   Record record;
@@ -183,14 +185,6 @@ Status CheckKnown(const Record& record) {
                                    std::to_string(static_cast<unsigned>(record.kind)) + ",");
   }
   return Status::Ok();
-}
-
-std::optional<Record> DecodeRecord(std::string_view bytes, std::uint64_t seed) {
-  std::optional<Record> record = DecodeTrustedRecord(bytes);
-  if (!record) return std::nullopt;
-  const std::string_view checked = bytes.substr(8, kRecordHeaderBytes - 8 + record->payload.size());
-  if (LoadLittle<std::uint64_t>(bytes.data()) != Hash64(checked, seed)) return std::nullopt;
-  return record;
 }
 
 void AppendBasePayload(const BasePayload& payload, std::string* out) {

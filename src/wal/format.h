@@ -126,8 +126,6 @@ void AppendRecord(const Record& record, std::uint64_t seed, std::string* out);
 /// The record at the start of `bytes`, checked; none when it is not one. Its type or kind may be
 /// one that this program does not know: see CheckKnown. The payload points into `bytes`.
 std::optional<Record> DecodeRecord(std::string_view bytes, std::uint64_t seed);
-/// The same for bytes that this process wrote: the checksum is not looked at.
-std::optional<Record> DecodeTrustedRecord(std::string_view bytes);
 /// kUnsupported for a record that is whole, and of a type or kind that only a newer release knows.
 Status CheckKnown(const Record& record);
 

@@ -12,12 +12,12 @@ namespace ringfort::wal {
 void BatchBuilder::Start(std::uint64_t seed) {
   bytes_.assign(kBatchHeaderBytes, '\0');
   seed_ = seed;
-  records_ = 0;
+  records_.clear();
 }
 
 void BatchBuilder::Add(const Record& record) {
   AppendRecord(record, seed_, &bytes_);
-  ++records_;
+  records_.emplace_back(record, record.payload.size()).first.payload = {};
 }
 
 LogTail::LogTail(std::shared_ptr<Directory> directory, SegmentPool& pool, SyncedNote note,
@@ -79,7 +79,7 @@ Result<std::uint64_t> LogTail::Write(BatchBuilder* batch, bool sync) {
   header.segment = segment_->header.sequence;
   header.number = next_batch_;
   header.synced_through = synced_through_;
-  header.records = batch->records_;
+  header.records = static_cast<std::uint32_t>(batch->records_.size());
   SealBatch(header, segment_->seed, &bytes);
   const std::uint64_t batch_bytes = bytes.size();
   const std::uint64_t left = segment_->header.segment_bytes - position_;

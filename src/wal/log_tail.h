@@ -8,6 +8,8 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/ids.h"
 #include "ringfort/status.h"
@@ -25,9 +27,15 @@ class BatchBuilder {
   void Start(std::uint64_t seed);
   void Add(const Record& record);
 
-  [[nodiscard]] std::uint32_t records() const { return records_; }
-  [[nodiscard]] std::string_view body() const {
-    return std::string_view(bytes_).substr(kBatchHeaderBytes);
+  /// Calls `visit(record, offset)` for each that was added, with its offset in the batch.
+  template <typename Visit>
+  void ForEach(const Visit& visit) const {
+    std::size_t offset = kBatchHeaderBytes;
+    for (auto [record, payload_bytes] : records_) {
+      record.payload = std::string_view(bytes_).substr(offset + kRecordHeaderBytes, payload_bytes);
+      visit(record, offset);
+      offset += record.stored_bytes();
+    }
   }
 
  private:
@@ -35,7 +43,8 @@ class BatchBuilder {
 
   std::string bytes_;
   std::uint64_t seed_ = 0;
-  std::uint32_t records_ = 0;
+  /// Each without its payload, and the size of that: bytes_ may move while it grows.
+  std::vector<std::pair<Record, std::size_t>> records_;
 };
 
 /// One thread. After an error nothing more may be written: what the disk holds is unknown.

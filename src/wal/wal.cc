@@ -441,16 +441,10 @@ void Wal::ApplyBatch(std::uint64_t batch_offset) {
   const std::lock_guard lock(state_mutex_);
   const std::uint64_t segment = tail_.segment()->header.sequence;
   segments_.try_emplace(segment, tail_.segment());
-  std::string_view body = batch_.body();
-  std::uint64_t offset = batch_offset + kBatchHeaderBytes;
-  while (!body.empty()) {
-    const std::optional<Record> record = DecodeTrustedRecord(body);
-    RF_CHECK(record.has_value());
-    const Status applied = state_.Apply(*record, segment, offset, /*seeding=*/false);
+  batch_.ForEach([&](const Record& record, std::size_t offset) {
+    const Status applied = state_.Apply(record, segment, batch_offset + offset, /*seeding=*/false);
     RF_CHECK(applied.ok()) << applied.ToString();
-    body.remove_prefix(record->stored_bytes());
-    offset += record->stored_bytes();
-  }
+  });
 }
 
 /// Gives up the oldest segments that no shard needs. Only when everything that makes them needless
