@@ -654,9 +654,8 @@ ringfort_bytes ringfort_answer_resume(const ringfort_answer* answer) {
 }
 
 const char* ringfort_code_name(int code) {
-  const bool known = code >= 0 && code <= static_cast<int>(Code::kInternal);
-  // A literal: it ends with a zero.
-  return known ? ringfort::CodeName(static_cast<Code>(code)).data() : "Unknown";
+  if (!std::in_range<std::underlying_type_t<Code>>(code)) return "Unknown";
+  return ringfort::CodeName(static_cast<Code>(code)).data();  // A literal: it ends with a zero.
 }
 
 const char* ringfort_library_version() {

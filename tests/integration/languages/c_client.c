@@ -1,4 +1,5 @@
-/* Every function of the C interface, against the cluster whose node the argument names. */
+/* Every function of the C interface, against the cluster whose node the argument names.
+ * With two more arguments the cluster has TLS: see Rights. */
 #include <ringfort/c.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -187,9 +188,34 @@ static void Callbacks(ringfort_client* client) {
   END(ringfort_get(client, ringfort_text_key("c", "x"), NULL), RINGFORT_OK);
 }
 
+/* `tls` has the certificate of a reader, `token` is a writer's. */
+static int Rights(const char* seeds, const char* tls, const char* token) {
+  const ringfort_key key = ringfort_text_key("c", "secret");
+  ringfort_client* reader = NULL;
+  ringfort_client* writer = NULL;
+  ringfort_options options = RINGFORT_OPTIONS;
+  options.timeout_ms = 20000;
+  END(ringfort_connect(seeds, &options, &reader), RINGFORT_UNAUTHENTICATED);
+  options.tls = tls;
+  END(ringfort_connect(seeds, &options, &reader), RINGFORT_OK);
+  options.token = "forged";
+  END(ringfort_connect(seeds, &options, &writer), RINGFORT_UNAUTHENTICATED);
+  options.token = token;
+  END(ringfort_connect(seeds, &options, &writer), RINGFORT_OK);
+  const uint64_t version = END(ringfort_put(writer, key, ringfort_text("1"), NULL), RINGFORT_OK);
+  END(ringfort_put(reader, key, ringfort_text("2"), NULL), RINGFORT_PERMISSION_DENIED);
+  EXPECT(END(ringfort_get(reader, key, NULL), RINGFORT_OK) == version);
+  ringfort_close(reader);
+  ringfort_close(writer);
+  return 0;
+}
+
 int main(int argc, char** argv) {
+  if (argc == 4) return Rights(argv[1], argv[2], argv[3]);
   EXPECT(argc == 2);
   EXPECT(strcmp(ringfort_code_name(RINGFORT_OVERLOADED), "Overloaded") == 0);
+  EXPECT(strcmp(ringfort_code_name(RINGFORT_PERMISSION_DENIED), "PermissionDenied") == 0);
+  EXPECT(strcmp(ringfort_code_name(255), "Unknown") == 0);
   EXPECT(strcmp(ringfort_code_name(256), "Unknown") == 0);
   EXPECT(strlen(ringfort_library_version()) >= strlen("0.0.0"));
 

@@ -128,5 +128,20 @@ class ClientTest(unittest.TestCase):
             store.get("closed")
 
 
+class TlsTest(unittest.TestCase):
+    """RINGFORT_TLS has the certificate of a reader, RINGFORT_TOKEN is a writer's."""
+
+    def test_rights(self):
+        seeds, tls, token = (os.environ[f"RINGFORT_{name}"] for name in ("SEEDS", "TLS", "TOKEN"))
+        with ringfort.connect(seeds, tls=tls, token=token, timeout=20) as writer, ringfort.connect(seeds, tls=tls) as reader:
+            writer.put("secret", "1")
+            with self.assertRaises(ringfort.PermissionDenied):
+                reader.put("secret", "2")
+            self.assertEqual(reader.get("secret").value, b"1")
+        for wrong in ({}, {"tls": tls, "token": "forged"}):
+            with self.assertRaises(ringfort.Unauthenticated):
+                ringfort.connect(seeds, **wrong)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -20,7 +20,8 @@ from typing import Optional, Union
 from ringfort import _c
 
 __all__ = ["Batch", "BatchResult", "Client", "ConditionFailed", "DeadlineExceeded", "Effect", "Entry", "Error", "Found",
-           "InvalidArgument", "Key", "Overloaded", "Text", "TooLarge", "Unavailable", "connect", "library_version"]
+           "InvalidArgument", "Key", "Overloaded", "PermissionDenied", "Text", "TooLarge", "Unauthenticated", "Unavailable",
+           "connect", "library_version"]
 
 Text = Union[str, bytes]
 """What is stored: bytes, or text, which is stored as UTF-8."""
@@ -72,8 +73,16 @@ class DeadlineExceeded(Error, TimeoutError):
     """The call's timeout has passed. `effect` says whether a write may have happened."""
 
 
-_ERRORS = {kind.__name__: kind
-           for kind in (ConditionFailed, InvalidArgument, TooLarge, Overloaded, Unavailable, DeadlineExceeded)}
+class Unauthenticated(Error):
+    """The client has not proved who it is, or does not believe the node: look at `tls` and `token`."""
+
+
+class PermissionDenied(Error, PermissionError):
+    """The client's role or prefix does not allow the call. Nothing was changed."""
+
+
+_ERRORS = {kind.__name__: kind for kind in (ConditionFailed, InvalidArgument, TooLarge, Overloaded, Unavailable,
+                                            DeadlineExceeded, Unauthenticated, PermissionDenied)}
 
 
 @dataclasses.dataclass(frozen=True)
