@@ -137,6 +137,12 @@ TEST_F(DataCommands, AScanThatFailsIsStillJson) {
   EXPECT_EQ(Json::parse(outcome.out)["more"], true);
 }
 
+TEST_F(DataCommands, ImportOfJsonAsColumnsNamesTheFlag) {
+  const Outcome outcome = Ctl({"import", File(R"({"key": "a", "value": "1"})")});
+  EXPECT_EQ(outcome.code, 1);
+  EXPECT_THAT(outcome.err, HasSubstr("add --format=jsonl"));
+}
+
 TEST_F(DataCommands, ImportReportsBadLinesAndGoesOn) {
   const Outcome outcome = Ctl({"import", File("a\t1\nbad\n\nb\t2\n\tno key\nc\t3\\n")});
   EXPECT_EQ(outcome.code, 1);

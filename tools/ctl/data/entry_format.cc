@@ -61,6 +61,9 @@ Result<Entry> ParseTsv(EntryFormat format, std::string_view line) {
   const std::size_t wanted = any ? std::clamp<std::size_t>(columns.size(), 2, 4)
                              : format == EntryFormat::kTsvKeySortKeyValue ? 3
                                                                           : 2;
+  if (columns.size() == 1 && line.starts_with('{')) {
+    return Wrong("has no tab, and looks like JSON (add --format=jsonl)");
+  }
   if (columns.size() != wanted) {
     return Wrong("has " + std::to_string(columns.size()) + " columns, not " +
                  (any ? "2 to 4" : std::to_string(wanted)) +
