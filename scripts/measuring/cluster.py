@@ -52,25 +52,25 @@ def StolenSeconds():
     return int(pathlib.Path("/proc/stat").read_text().split()[8]) / os.sysconf("SC_CLK_TCK") / os.cpu_count()
 
 
-def Config(nodes, shards):
-    lines = [f'nodes {{ id: {i} address: "127.0.0.1:{7100 + i}" zone: "zone-{i}" }}' for i in range(1, nodes + 1)]
+def Config(nodes, shards, first_port=7101):
+    lines = [f'nodes {{ id: {i} address: "127.0.0.1:{first_port + i - 1}" zone: "zone-{i}" }}' for i in range(1, nodes + 1)]
     return "\n".join([f'cluster_name: "measured" shards: {shards} replicas: {min(nodes, 3)}', *lines, ""])
 
 
 class Cluster:
-    """Nodes on the ports from 7101 on, by scripts/cluster. `programs` has the nodes' own; loads are always BIN's."""
+    """Nodes on the ports from `first_port` on, by scripts/cluster. `programs` has the nodes' own; loads are always BIN's."""
 
-    def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags=""):
+    def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags="", first_port=7101):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="ringfort-measure-"))
         self.env = dict(os.environ, RINGFORT_CLUSTER_DIR=str(self.home / "cluster"), RINGFORT_BIN_DIR=str(programs),
-                        RINGFORT_NODE_FLAGS=flags, RINGFORT_SEEDS="127.0.0.1:7101")
+                        RINGFORT_NODE_FLAGS=flags, RINGFORT_SEEDS=f"127.0.0.1:{first_port}")
         self.certs = self.home / "cluster/certs"
         self.secure = secure
         self.env.pop("RINGFORT_TLS", None)
         if secure:
             self.env["RINGFORT_TLS"] = str(self.certs / "admin")
         self.config = self.home / "cluster.textproto"
-        self.config.write_text(Config(nodes, shards))
+        self.config.write_text(Config(nodes, shards, first_port))
 
     def __enter__(self):
         with contextlib.ExitStack() as failed:

@@ -10,7 +10,7 @@ import unittest
 import xml.etree.ElementTree
 
 sys.path.insert(0, sys.argv.pop(1) + "/scripts")
-from measuring.cluster import ROOT, Cluster, Output  # noqa: E402
+from measuring.cluster import BIN, ROOT, Cluster, Output  # noqa: E402
 
 SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
 
@@ -41,6 +41,11 @@ class BenchTest(unittest.TestCase):
         [row] = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["floods"]
         self.assertEqual(row["errors"], 0)
         self.assertGreater(row["ratio"], 0)
+
+    def test_paired(self):
+        words = "paired --only=put-64 --rounds=1 --seconds=1 --format=json"
+        rows = json.loads(Output([ROOT / "scripts/bench", *words.split(), f"--against={BIN}"]))["paired"]
+        self.assertEqual([(row["figure"], row["errors"]) for row in rows], [("per_second", 0), ("p99", 0), ("nodes_cpu", 0)])
 
 
 if __name__ == "__main__":
