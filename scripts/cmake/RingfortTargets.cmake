@@ -67,11 +67,12 @@ function(ringfort_program name)
   ringfort_compile_options(${name})
 endfunction()
 
-# ringfort_test(NAME SOURCES ... LINKS ... [TIMEOUT SECONDS] [LABELS ...] [SERIAL]): a GoogleTest binary
+# ringfort_test(NAME SOURCES ... LINKS ... [TIMEOUT SECONDS] [LABELS ...] [SERIAL] [PARTS N]): a GoogleTest binary
 # that is one ctest test. Sources are relative to the calling folder. It is labelled with its suite, the
 # folder of tests/ that it lives in. SERIAL: it measures time or starts nodes, so nothing runs beside it.
+# PARTS: its cases are dealt out to so many tests, NAME_1 to NAME_N, which may run side by side.
 function(ringfort_test name)
-  cmake_parse_arguments(ARG "SERIAL" "TIMEOUT" "SOURCES;LINKS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "SERIAL" "TIMEOUT;PARTS" "SOURCES;LINKS;LABELS" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${ARG_LINKS} GTest::gmock GTest::gtest_main)
@@ -81,7 +82,19 @@ function(ringfort_test name)
     # What is tested is optimized in full. The tests are more code than that, and it runs once.
     target_compile_options(${name} PRIVATE -O1 -g1)
   endif()
-  add_test(NAME ${name} COMMAND ${name})
+  if(ARG_PARTS)
+    set(tests)
+    foreach(part RANGE 1 ${ARG_PARTS})
+      math(EXPR index "${part} - 1")
+      add_test(NAME ${name}_${part} COMMAND ${name})
+      set_tests_properties(${name}_${part} PROPERTIES
+        ENVIRONMENT "GTEST_TOTAL_SHARDS=${ARG_PARTS};GTEST_SHARD_INDEX=${index}")
+      list(APPEND tests ${name}_${part})
+    endforeach()
+  else()
+    add_test(NAME ${name} COMMAND ${name})
+    set(tests ${name})
+  endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
   endif()
@@ -91,6 +104,6 @@ function(ringfort_test name)
   cmake_path(RELATIVE_PATH CMAKE_CURRENT_SOURCE_DIR BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/tests
              OUTPUT_VARIABLE suite)
   string(REGEX REPLACE "/.*" "" suite "${suite}")
-  set_tests_properties(${name} PROPERTIES
+  set_tests_properties(${tests} PROPERTIES
     TIMEOUT ${ARG_TIMEOUT} LABELS "${suite};${ARG_LABELS}" RUN_SERIAL ${ARG_SERIAL})
 endfunction()

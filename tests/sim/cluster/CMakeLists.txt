@@ -16,4 +16,5 @@ ringfort_program(ringfort-sim
 
 ringfort_test(sim_cluster
   SOURCES cluster_test.cc
-  LINKS ringfort_sim_cluster)
+  LINKS ringfort_sim_cluster
+  PARTS 2)
