@@ -73,15 +73,16 @@ TEST_F(LanguagesWithTls, C) {
 }
 
 #ifdef PYTHON
+constexpr const char* kPythonPath = "PYTHONPATH=" PYTHON_PACKAGE;
+
 TEST_F(Languages, Python) {
-  Succeeds({"/usr/bin/env", "RINGFORT_SEEDS=" + cluster_.address(3), "PYTHONPATH=" PYTHON_PACKAGE,
-            PYTHON, PYTHON_TEST, "ClientTest"});
+  Succeeds({"/usr/bin/env", "RINGFORT_SEEDS=" + cluster_.address(3), kPythonPath, PYTHON,
+            PYTHON_TEST, "ClientTest"});
 }
 
 TEST_F(LanguagesWithTls, Python) {
   Succeeds({"/usr/bin/env", "RINGFORT_SEEDS=" + cluster_.address(1), "RINGFORT_TLS=" + reader_,
-            "RINGFORT_TOKEN=" + token_, "PYTHONPATH=" PYTHON_PACKAGE, PYTHON, PYTHON_TEST,
-            "TlsTest"});
+            "RINGFORT_TOKEN=" + token_, kPythonPath, PYTHON, PYTHON_TEST, "TlsTest"});
 }
 #endif
 
