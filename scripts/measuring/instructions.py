@@ -1,10 +1,14 @@
-"""Instructions of three nodes for one put and one get, counted by callgrind: nearly the same on a busy machine."""
+"""Instructions of three nodes for one put and one get, counted by callgrind: within 3 % on a quiet machine."""
 
 import contextlib
 import re
 import subprocess
 
 from .cluster import Cluster, Output, Running, Until
+
+# So many requests begin together, once a second. In a closed loop the machine's speed would decide how many there are,
+# and how many share a turn: counts of one binary then differ by more than a tenth.
+BURSTS = {"put": 512, "get": 2048}
 
 
 class CountedCluster(Cluster):
@@ -44,12 +48,24 @@ class CountedCluster(Cluster):
             dump.unlink()
         return count
 
+    def Bursts(self, kind):
+        """Returns how many requests there were."""
+        size = BURSTS[kind]
+        return self.Bench(kind, "--keys=1000", "--phase=run", "--seconds=12s", "--timeout=30s", f"--burst={size}",
+                          f"--rate={size}", f"--outstanding={16 * size}")["answered"]
+
+    def Settle(self):
+        """Writes go to RocksDB late, in lumps (decision 0032). To verify, every replica has to catch up on that."""
+        self.Ctl("verify", "--timeout=60s")
+
 
 def Instructions(programs):
-    counts = {}
+    """Those of a put include its share of one Settle."""
     with CountedCluster(programs) as cluster:
-        for kind in ("put", "get"):
-            cluster.TakeCount()
-            answered = cluster.Bench(kind, "--keys=1000", "--phase=run", "--seconds=6s")["answered"]
-            counts[kind] = cluster.TakeCount() / answered
-    return counts
+        cluster.Settle()
+        cluster.TakeCount()
+        puts = cluster.Bursts("put")
+        cluster.Settle()
+        put = cluster.TakeCount() / puts
+        gets = cluster.Bursts("get")
+        return {"put": put, "get": cluster.TakeCount() / gets}
