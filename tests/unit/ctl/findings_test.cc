@@ -452,7 +452,8 @@ TEST(Findings, ANodeThatOnlyWeDoNotReach) {
   Sample sample;
   sample.reports[2].status.reset();
   sample.reports[2].down_reason = "no route";
-  ExpectOne(sample, Severity::kWarning, "node 3 is down", "the other nodes reach it");
+  ExpectOne(sample, Severity::kWarning, "node 3 is down",
+            "the other nodes reach it, or did a moment ago");
 }
 
 }  // namespace

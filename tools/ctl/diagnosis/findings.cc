@@ -141,7 +141,9 @@ class Diagnosis {
     const NodeSummaryView* summary = Summary(report.node.id);
     std::string repair;
     if (summary != nullptr && summary->alive) {
-      repair = "; the other nodes reach it, so look at the network from here";
+      repair =
+          "; the other nodes reach it, or did a moment ago: if that stays so, look at the network "
+          "from here";
     } else if (summary != nullptr) {
       repair = RepairText(*state_, *summary);
       if (!repair.empty()) repair.insert(0, "; ");
