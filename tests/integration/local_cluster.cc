@@ -22,7 +22,8 @@ using LogEnds = std::map<std::pair<std::uint32_t, std::uint64_t>, std::uint64_t>
 bool FollowersHold(Client& client, LogEnds* ends) {
   auto map = client.Map();
   if (!map.ok()) return false;
-  std::vector<bool> held(map->shards.size());
+  std::vector<bool> served(map->shards.size());
+  bool held = true;  // No early end: all primaries are to be seen at the first look.
   for (const NodeView& node : map->nodes) {
     auto status = client.NodeStatus(node.id, {.timeout = std::chrono::seconds(2)});
     if (!status.ok()) return false;
@@ -30,12 +31,13 @@ bool FollowersHold(Client& client, LogEnds* ends) {
       if (!replica.serving) continue;
       const std::uint64_t end =
           ends->try_emplace({replica.shard, replica.term}, replica.last).first->second;
-      held[replica.shard] = std::ranges::all_of(replica.followers, [end](const auto& follower) {
-        return follower.alive && !follower.learner && follower.match >= end;
-      });
+      served[replica.shard] = true;
+      for (const FollowerView& follower : replica.followers) {
+        held = held && follower.alive && !follower.learner && follower.match >= end;
+      }
     }
   }
-  return std::ranges::all_of(held, std::identity());
+  return held && std::ranges::all_of(served, std::identity());
 }
 
 }  // namespace
