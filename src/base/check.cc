@@ -18,4 +18,14 @@ void CheckFailed(const char* file, int line, const char* condition, const std::s
   std::abort();
 }
 
+CheckMessage::CheckMessage(const char* file, int line, const char* condition)
+    : file_(file),
+      line_(line),
+      condition_(condition),
+      stream_(std::make_unique<std::ostringstream>()) {}
+
+CheckMessage::~CheckMessage() {
+  CheckFailed(file_, line_, condition_, stream_->str());
+}
+
 }  // namespace ringfort::internal

@@ -2,6 +2,7 @@
 // and the reason. (Not glog's: the client library links this, and must bring no flags with it.)
 #pragma once
 
+#include <memory>
 #include <sstream>
 #include <string>
 
@@ -11,21 +12,21 @@ namespace ringfort::internal {
 [[noreturn]] void CheckFailed(const char* file, int line, const char* condition,
                               const std::string& message);
 
-/// Collects what is streamed behind RF_CHECK and aborts at the end of the statement.
+/// Collects what is streamed behind RF_CHECK and aborts at the end of the statement. Nothing of it
+/// is inline: a check is to leave its function small.
 class CheckMessage {
  public:
-  CheckMessage(const char* file, int line, const char* condition)
-      : file_(file), line_(line), condition_(condition) {}
+  [[gnu::cold]] CheckMessage(const char* file, int line, const char* condition);
   CheckMessage(const CheckMessage&) = delete;
   CheckMessage& operator=(const CheckMessage&) = delete;
-  [[noreturn]] ~CheckMessage() { CheckFailed(file_, line_, condition_, stream_.str()); }
-  std::ostream& stream() { return stream_; }
+  [[noreturn]] ~CheckMessage();
+  std::ostream& stream() { return *stream_; }
 
  private:
   const char* file_;
   int line_;
   const char* condition_;
-  std::ostringstream stream_;
+  std::unique_ptr<std::ostringstream> stream_;
 };
 
 struct Voidify {

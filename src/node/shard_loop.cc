@@ -149,14 +149,16 @@ void ShardLoop::Activate(Slot* slot) {
 }
 
 void ShardLoop::ActivateAll() {
-  for (auto& [shard, slot] : slots_) {
+  for (Slot& slot : slots_) {
     if (slot.replica != nullptr) Activate(&slot);
   }
 }
 
 void ShardLoop::Add(std::shared_ptr<replica::Replica> replica) {
   const ShardId shard = replica->shard();
-  Slot& slot = slots_[shard];
+  if (shard.value() >= slot_of_.size()) slot_of_.resize(shard.value() + 1);
+  if (slot_of_[shard.value()] == nullptr) slot_of_[shard.value()] = &slots_.emplace_back();
+  Slot& slot = *slot_of_[shard.value()];
   RF_CHECK(slot.replica == nullptr) << "shard " << shard << " has two replicas";
   slot.replica = std::move(replica);
   slot.promises.clear();
@@ -166,11 +168,11 @@ void ShardLoop::Add(std::shared_ptr<replica::Replica> replica) {
 }
 
 std::shared_ptr<replica::Replica> ShardLoop::Remove(ShardId shard) {
-  const auto found = slots_.find(shard);
-  if (found == slots_.end() || found->second.replica == nullptr) return nullptr;
+  Slot* const slot = SlotOf(shard);
+  if (slot == nullptr) return nullptr;
   NoteActivity();
   Store();  // Before whatever else is written for the shard from now on.
-  std::shared_ptr<replica::Replica> replica = std::exchange(found->second.replica, nullptr);
+  std::shared_ptr<replica::Replica> replica = std::exchange(slot->replica, nullptr);
   replica->Stop();
   if (replica->raft().role() == raft::Role::kPrimary) {
     services_.on_leads(shard, std::nullopt, replica->PeerNodes());
@@ -178,21 +180,26 @@ std::shared_ptr<replica::Replica> ShardLoop::Remove(ShardId shard) {
   return replica;
 }
 
+ShardLoop::Slot* ShardLoop::SlotOf(ShardId shard) {
+  Slot* const slot = shard.value() < slot_of_.size() ? slot_of_[shard.value()] : nullptr;
+  return slot != nullptr && slot->replica != nullptr ? slot : nullptr;
+}
+
 ShardLoop::Slot* ShardLoop::SlotOf(const replica::Replica& replica) {
-  Slot& slot = slots_.at(replica.shard());
-  return slot.replica.get() == &replica ? &slot : nullptr;
+  Slot* const slot = SlotOf(replica.shard());
+  return slot != nullptr && slot->replica.get() == &replica ? slot : nullptr;
 }
 
 replica::Replica* ShardLoop::Find(ShardId shard) {
-  const auto found = slots_.find(shard);
-  if (found == slots_.end() || found->second.replica == nullptr) return nullptr;
+  Slot* const slot = SlotOf(shard);
+  if (slot == nullptr) return nullptr;
   NoteActivity();
-  Refresh(&found->second);
-  return found->second.replica.get();
+  Refresh(slot);
+  return slot->replica.get();
 }
 
 void ShardLoop::ForEach(const std::function<void(replica::Replica&)>& visit) {
-  for (auto& [shard, slot] : slots_) {
+  for (Slot& slot : slots_) {
     if (slot.replica == nullptr) continue;
     Refresh(&slot);
     visit(*slot.replica);
@@ -200,14 +207,14 @@ void ShardLoop::ForEach(const std::function<void(replica::Replica&)>& visit) {
 }
 
 std::size_t ShardLoop::size() const {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      slots_, [](const auto& slot) { return slot.second.replica != nullptr; }));
+  return static_cast<std::size_t>(
+      std::ranges::count_if(slots_, [](const Slot& slot) { return slot.replica != nullptr; }));
 }
 
 void ShardLoop::Stop() {
   Store();
   stopped_ = true;
-  for (auto& [shard, slot] : slots_) {
+  for (Slot& slot : slots_) {
     if (slot.replica != nullptr) slot.replica->Stop();
   }
 }
@@ -226,17 +233,20 @@ void ShardLoop::Wake(replica::Replica* replica) {
     slot->awake = true;
     awake_.push_back(slot);
   }
-  if (pass_posted_) return;
-  pass_posted_ = true;
+  PostReadyPass();
+}
+
+void ShardLoop::PostReadyPass() {
+  if (std::exchange(pass_posted_, true)) return;
   services_.loop->Post([this] { RunReadyPass(); });
 }
 
-void ShardLoop::WakeAt(replica::Replica* replica, MonotonicTime when) {
+void ShardLoop::WakeAt(replica::Replica* replica, MonotonicTime when, MonotonicTime now) {
   Slot* slot = SlotOf(*replica);
   if (stopped_ || slot == nullptr) return;
   Activate(slot);
   // What is later than the next tick is seen by a tick.
-  if (slot->wake_at <= when || when > Now() + options_.tick) return;
+  if (slot->wake_at <= when || when > now + options_.tick) return;
   slot->wake_at = when;
   services_.loop->RunAt(when, [this, slot, when] {
     if (slot->wake_at == when) slot->wake_at = kForever;
@@ -258,12 +268,13 @@ void ShardLoop::RunReadyPass() {
   pass_posted_ = false;
   if (stopped_) return;
   const std::size_t count = awake_.size();
+  MonotonicTime now = Now();
   for (std::size_t i = 0; i < count; ++i) {
     Slot* const slot = awake_[i];
     slot->awake = false;  // Whoever asks again during its turn gets another.
     if (slot->replica == nullptr) continue;
     Refresh(slot);
-    slot->replica->ReadyPass(&effects_);
+    now = slot->replica->ReadyPass(now, &effects_);
   }
   awake_.erase(awake_.begin(), awake_.begin() + static_cast<std::ptrdiff_t>(count));
   SendMessages();
@@ -297,7 +308,10 @@ void ShardLoop::Store() {
         return;
       }
       const MonotonicTime now = Now();
-      for (const auto& [replica, persist_id] : *stored) replica->OnStored(persist_id, now);
+      for (const auto& [replica, persist_id] : *stored) {
+        replica->OnStored(persist_id, now, &effects_);
+      }
+      if (!effects_.messages.empty()) PostReadyPass();
     });
   });
 }
@@ -314,8 +328,9 @@ void ShardLoop::SendMessages() {
     peer->batch_bytes = 0;
   };
   for (replica::Effects::Outgoing& outgoing : effects_.messages) {
-    if (!TakesCommands(outgoing.to) && !LeaveOutCommands(&outgoing.message)) continue;
     Peer& peer = peers_[outgoing.to];
+    if (peer.batch.empty()) peer.takes_commands = TakesCommands(outgoing.to);
+    if (!peer.takes_commands && !LeaveOutCommands(&outgoing.message)) continue;
     const std::size_t bytes = wire::EncodedBytesMax(outgoing.message);
     if (peer.batch_bytes + bytes > options_.message_bytes_max) flush(outgoing.to, &peer);
     peer.batch.push_back({outgoing.shard, std::move(outgoing.message)});
@@ -436,7 +451,7 @@ void ShardLoop::OnNodeDown(NodeId node) {
   const MonotonicTime now = Now();
   down_.insert(node);
   peers_[node].led.reset();
-  for (auto& [shard, slot] : slots_) {
+  for (Slot& slot : slots_) {
     if (slot.replica == nullptr) continue;
     Activate(&slot);
     slot.replica->OnNodeDown(node, now);
@@ -446,7 +461,7 @@ void ShardLoop::OnNodeDown(NodeId node) {
 void ShardLoop::OnNodeConnected(NodeId node) {
   const MonotonicTime now = Now();
   down_.erase(node);
-  for (auto& [shard, slot] : slots_) {
+  for (Slot& slot : slots_) {
     if (slot.replica != nullptr) slot.replica->OnNodeConnected(node, now);
   }
 }

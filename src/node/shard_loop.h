@@ -5,13 +5,13 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -171,7 +171,7 @@ class ShardLoop final : public replica::Host {
   // replica::Host
   [[nodiscard]] MonotonicTime Now() const override { return services_.loop->Now(); }
   void Wake(replica::Replica* replica) override;
-  void WakeAt(replica::Replica* replica, MonotonicTime when) override;
+  void WakeAt(replica::Replica* replica, MonotonicTime when, MonotonicTime now) override;
   void RunInPool(replica::Pool pool, const void* asker, env::Task work, env::Task then) override;
   [[nodiscard]] MonotonicTime PromisedUntil(NodeId node) const override {
     return services_.promised_until(node);
@@ -263,8 +263,11 @@ class ShardLoop final : public replica::Host {
     /// Of the pass that is being sent; kept for its memory.
     std::vector<wire::ShardMessage> batch;
     std::size_t batch_bytes = 0;
+    bool takes_commands = true;
   };
 
+  /// Null: the shard has no replica here.
+  Slot* SlotOf(ShardId shard);
   /// Null when it was removed.
   Slot* SlotOf(const replica::Replica& replica);
   void NoteActivity() { activity_.store(activity() + 1, std::memory_order_relaxed); }
@@ -287,6 +290,7 @@ class ShardLoop final : public replica::Host {
   }
   void Tick();
   void EndIdleness();
+  void PostReadyPass();
   void RunReadyPass();
   void StoreSoon();
   void Store();
@@ -298,8 +302,10 @@ class ShardLoop final : public replica::Host {
 
   const ShardLoopOptions options_;
   const Services services_;
-  /// By number, never by address: equal events give equal runs.
-  std::unordered_map<ShardId, Slot> slots_;
+  /// In the order in which their shards first came, never by address: equal events give equal runs.
+  std::deque<Slot> slots_;
+  /// By shard id; null where there never was a replica.
+  std::vector<Slot*> slot_of_;
   /// Who gets a turn next, in the order in which they asked.
   std::vector<Slot*> awake_;
   /// Who is not silent: gets ticks.
@@ -311,7 +317,7 @@ class ShardLoop final : public replica::Host {
   MonotonicTime handed_over_at_ = kNever;
   /// Grows with each heartbeat and each acknowledgement.
   std::uint64_t heard_ = 1;
-  /// Between passes: the updates that wait for Store.
+  /// Between passes: the updates that wait for Store, and the messages that a sync has set free.
   replica::Effects effects_;
   /// How many entries the last two log writes had together, about.
   std::size_t recent_entries_ = 0;

@@ -40,6 +40,7 @@ Term Log::last_term() const {
 std::optional<Term> Log::TermAt(LogIndex index) const {
   if (index < base_.index || index > last_) return std::nullopt;
   if (index == base_.index) return base_.term;
+  if (index >= terms_.back().first) return terms_.back().term;
   const auto after = std::upper_bound(terms_.begin(), terms_.end(), index,
                                       [](LogIndex i, const TermRun& run) { return i < run.first; });
   RF_CHECK(after != terms_.begin());
@@ -85,19 +86,15 @@ void Log::Append(const std::vector<Entry>& entries) {
   }
 }
 
-std::vector<Entry> Log::Cached(LogIndex first, LogIndex last, std::size_t bytes_max) const {
-  std::vector<Entry> entries;
-  if (!IsCached(first)) return entries;
-  constexpr std::uint64_t kUsualMax = 128;
-  entries.reserve(std::min((last + 1) - first, kUsualMax));
-  std::size_t bytes = 0;
-  auto entry = cache_.begin() + static_cast<std::ptrdiff_t>(first - cache_.front().index);
-  for (; entry != cache_.end() && entry->index <= last; ++entry) {
-    bytes += entry->size_bytes();
-    if (bytes > bytes_max && !entries.empty()) break;
-    entries.push_back(*entry);
+std::span<const Entry> Log::Cached(LogIndex first, LogIndex last, std::size_t bytes_max) const {
+  if (!IsCached(first)) return {};
+  const Entry* const begin = cache_.begin() + (first - cache_.front().index);
+  const Entry* end = begin;
+  for (std::size_t bytes = 0; end != cache_.end() && end->index <= last; ++end) {
+    bytes += end->size_bytes();
+    if (bytes > bytes_max && end != begin) break;
   }
-  return entries;
+  return {begin, end};
 }
 
 void Log::EvictThrough(LogIndex through) {
@@ -106,8 +103,7 @@ void Log::EvictThrough(LogIndex through) {
 
 void Log::EvictTo(std::size_t bytes_max, LogIndex through) {
   while (!cache_.empty() && cached_bytes_ > bytes_max && cache_.front().index <= through) {
-    cached_bytes_ -= cache_.front().size_bytes();
-    cache_.pop_front();
+    cached_bytes_ -= cache_.pop_front().size_bytes();
   }
 }
 

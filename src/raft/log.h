@@ -4,10 +4,11 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <optional>
+#include <span>
 #include <vector>
 
+#include "base/fifo.h"
 #include "base/ids.h"
 #include "raft/types.h"
 
@@ -41,9 +42,9 @@ class Log {
   void Append(const std::vector<Entry>& entries);
 
   /// The cached entries first..last, from the front as many as fit into `bytes_max`, but at least
-  /// one; empty where `first` is not cached.
-  [[nodiscard]] std::vector<Entry> Cached(LogIndex first, LogIndex last,
-                                          std::size_t bytes_max) const;
+  /// one; empty where `first` is not cached. Good until any change, an eviction too.
+  [[nodiscard]] std::span<const Entry> Cached(LogIndex first, LogIndex last,
+                                              std::size_t bytes_max) const;
   [[nodiscard]] bool IsCached(LogIndex index) const {
     return !cache_.empty() && index >= cache_.front().index && index <= last_;
   }
@@ -65,7 +66,7 @@ class Log {
   /// entries [snapshot.members-undone].
   std::vector<Members> changes_;
   /// Consecutive, ending at last_; or empty.
-  std::deque<Entry> cache_;
+  Fifo<Entry> cache_;
   std::size_t cached_bytes_ = 0;
 };
 

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
+#include "base/fifo.h"
 #include "base/ids.h"
 #include "base/time.h"
 
@@ -21,16 +21,11 @@ class Inflights {
   }
   /// Forgets the appends that end at `index` or before.
   void Acknowledge(LogIndex index) {
-    for (; first_ < appends_.size() && appends_[first_].last <= index; ++first_) {
-      bytes_ -= appends_[first_].bytes;
-    }
-    if (2 * first_ < appends_.size()) return;  // So each append is moved once, on average.
-    appends_.erase(appends_.begin(), appends_.begin() + static_cast<std::ptrdiff_t>(first_));
-    first_ = 0;
+    while (!empty() && appends_.front().last <= index) bytes_ -= appends_.pop_front().bytes;
   }
   void Clear() { *this = {}; }
 
-  [[nodiscard]] bool empty() const { return first_ == appends_.size(); }
+  [[nodiscard]] bool empty() const { return appends_.empty(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
@@ -38,9 +33,7 @@ class Inflights {
     LogIndex last;
     std::size_t bytes;
   };
-  /// Those before first_ are acknowledged.
-  std::vector<Append> appends_;
-  std::size_t first_ = 0;
+  Fifo<Append> appends_;
   std::size_t bytes_ = 0;
 };
 
@@ -128,6 +121,8 @@ struct Progress {
   /// in place of them, in any state.
   bool damaged = false;
   bool wants_snapshot = false;
+  /// Since the last tick, entries have taken a newer commit index along.
+  bool commit_carried = false;
 
   /// The follower's log is known to equal ours up to here, synced. Never decreases in a term.
   LogIndex match;
@@ -156,6 +151,10 @@ struct Progress {
 
   /// What it lacks is on its way, and what it has counts.
   [[nodiscard]] bool KeepsUp() const { return connected && counted && state == State::kReplicate; }
+  /// It keeps up, and nothing is left to be sent to it of a log that ends at `last`.
+  [[nodiscard]] bool WasSentAll(LogIndex last) const {
+    return KeepsUp() && next > last && !wants_snapshot;
+  }
   /// A snapshot is of use to it.
   [[nodiscard]] bool TakesSnapshot() const {
     return state == State::kSnapshot || (state != State::kQuarantined && wants_snapshot);

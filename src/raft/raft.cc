@@ -145,8 +145,7 @@ MonotonicTime Raft::next_wakeup() const {
 
 void Raft::OnPersisted(MonotonicTime now, std::uint64_t persist_id) {
   while (!storing_.empty() && storing_.front().persist_id <= persist_id) {
-    durable_ = std::max(durable_, storing_.front().last);
-    storing_.pop_front();
+    durable_ = std::max(durable_, storing_.pop_front().last);
   }
   if (following_.persist_id != 0 && persist_id >= following_.persist_id) {
     following_.persist_id = 0;
@@ -159,23 +158,13 @@ void Raft::OnPersisted(MonotonicTime now, std::uint64_t persist_id) {
   }
   BecomeSureIfCaughtUp(now);
   AdvanceCommit(now);
-  EvictCache();
+  BoundCache();
 }
 
 void Raft::OnApplied(LogIndex index) {
   RF_CHECK(index >= applied_ && index <= applicable());
   applied_ = index;
   EvictCache();
-}
-
-std::optional<Term> Raft::follows() const {
-  return role_ == Role::kPrimary || suspect() ? std::nullopt : following_.follows;
-}
-
-bool Raft::HasReady() const {
-  return !next_.messages.empty() || !next_.messages_after_sync.empty() || !next_.entries.empty() ||
-         hard_state_changed_ || next_.base || !next_.fetches.empty() || !next_.snapshots.empty() ||
-         !next_.reads.empty() || leading_.replicate_wanted;
 }
 
 Ready Raft::TakeReady(MonotonicTime now) {

@@ -36,12 +36,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
 #include <vector>
 
+#include "base/fifo.h"
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/time.h"
@@ -177,13 +177,19 @@ class Raft {
   /// The index that a linearizable read arriving now must see applied, where a lease proves it at
   /// once. `now` was read after the read arrived [lease.judged-at-read].
   [[nodiscard]] std::optional<LogIndex> ReadByLease(MonotonicTime now) const;
+  /// A read waits on that follower: it hears of the commit index now, not with a tick.
+  void SendCommit(MonotonicTime now, ReplicaId follower);
   /// Asks for a ReadIndex round; the id comes back in Ready::reads. Only on a primary. All queued
   /// reads are forgotten when it stops being one: the driver sees that by role() and term().
   std::uint64_t QueueRead(MonotonicTime now);
 
   // What is to be done.
 
-  [[nodiscard]] bool HasReady() const;
+  [[nodiscard]] bool HasReady() const {
+    return !next_.messages.empty() || !next_.messages_after_sync.empty() || next_.stores() ||
+           hard_state_changed_ || !next_.fetches.empty() || !next_.snapshots.empty() ||
+           !next_.reads.empty() || leading_.replicate_wanted;
+  }
   Ready TakeReady(MonotonicTime now);
   /// When Tick wants to be called at the latest.
   [[nodiscard]] MonotonicTime next_wakeup() const;
@@ -208,7 +214,9 @@ class Raft {
   }
   /// The term in which this follower follows a primary [liveness.follow]: term synced, and the
   /// primary told.
-  [[nodiscard]] std::optional<Term> follows() const;
+  [[nodiscard]] std::optional<Term> follows() const {
+    return role_ == Role::kPrimary || suspect() ? std::nullopt : following_.follows;
+  }
   /// What was committed here is not what its primary has: its data are to be made anew.
   [[nodiscard]] bool diverged() const {
     return term() > Term() && following_.diverged_in == term();
@@ -298,6 +306,7 @@ class Raft {
   void TellAgain();
   [[nodiscard]] LogIndex HeldByAll() const;
   void EvictCache();
+  void BoundCache();
 
   // reads.cc
   void OnReadProbe(MonotonicTime now, const Message& message, const ReadProbe& probe);
@@ -355,7 +364,7 @@ class Raft {
     std::uint64_t persist_id;
     LogIndex last;
   };
-  std::deque<Storing> storing_;
+  Fifo<Storing> storing_;
 };
 
 }  // namespace ringfort::raft

@@ -107,8 +107,7 @@ void Raft::FinishReads(MonotonicTime now) {
   }
   while (!reads_.waiting.empty() && (lease || (reads_.waiting.front().round != 0 &&
                                                RoundConfirmed(reads_.waiting.front().round)))) {
-    const ReadRounds::Read read = reads_.waiting.front();
-    reads_.waiting.pop_front();
+    const ReadRounds::Read read = reads_.waiting.pop_front();
     next_.reads.push_back({read.id, lease ? commit_ : read.index});
   }
 }

@@ -36,6 +36,7 @@ void Raft::AppendOwn(std::vector<Entry> entries) {
 
 void Raft::Replicate(MonotonicTime now) {
   leading_.replicate_wanted = false;
+  next_.messages.reserve(leading_.progress.size());
   for (auto& [follower, progress] : leading_.progress) ReplicateTo(now, follower, progress);
 }
 
@@ -58,7 +59,7 @@ void Raft::ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress
   }
   while (progress.next <= log_.last_index() &&
          progress.inflights.bytes() < options_.window_bytes_max) {
-    std::vector<Entry> entries =
+    const std::span<const Entry> entries =
         log_.Cached(progress.next, log_.last_index(), options_.append_bytes_max);
     if (entries.empty()) {
       progress.fetching = true;
@@ -66,7 +67,7 @@ void Raft::ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress
           Fetch{follower, progress.next, std::min(log_.last_index(), durable_)});
       return;
     }
-    SendAppend(now, follower, progress, std::move(entries));
+    SendAppend(now, follower, progress, {entries.begin(), entries.end()});
     if (probe) return;
   }
   if (probe) SendAppend(now, follower, progress, {});
@@ -84,6 +85,8 @@ void Raft::SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
     for (const Entry& entry : entries) bytes += entry.size_bytes();
     progress.next = entries.back().index + 1;
     progress.inflights.Add(entries.back().index, bytes);
+    const bool is_write = entries.back().kind == EntryKind::kCommand;
+    if (is_write && progress.commit_sent < commit_) progress.commit_carried = true;
   }
   progress.asked_at = now;
   progress.commit_sent = commit_;
@@ -168,13 +171,25 @@ void Raft::AppendAnew(MonotonicTime now, ReplicaId follower, Progress& progress)
   leading_.replicate_wanted = true;
 }
 
+void Raft::SendCommit(MonotonicTime now, ReplicaId follower) {
+  Progress* progress = FindProgress(follower);
+  if (progress != nullptr && progress->KeepsUp() && progress->commit_sent < commit_) {
+    AppendAnew(now, follower, *progress);
+  }
+}
+
 void Raft::OnAppendReply(MonotonicTime now, const Message& message, const AppendReply& reply) {
   Progress* progress = FindProgress(message.from);
   if (progress == nullptr || progress->state == Progress::State::kQuarantined) return;
   progress->unanswered = false;
   progress->absent_as.reset();
   progress->NoteData(reply.damaged, reply.wants_snapshot);
-  leading_.replicate_wanted = true;
+  // Most answers are of this kind, and leave nothing to be sent. (A new member's snapshot waits for
+  // the answer that commits its entry.)
+  const LogIndex last = log_.last_index();
+  const bool is_plain = reply.accepted && reply.match <= last && !reply.suspect &&
+                        !reply.diverged && progress->WasSentAll(last) && members().index <= commit_;
+  if (!is_plain) leading_.replicate_wanted = true;
   if (!reply.suspect) {
     progress->ForgetConfirmation();
   } else if (!progress->confirmation.done && progress->confirmation.round == 0) {
@@ -192,7 +207,7 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
     progress->Quarantined();
     return;
   }
-  if (reply.accepted && reply.match > log_.last_index()) {
+  if (reply.accepted && reply.match > last) {
     // It holds what this log does not: one of the two disks forgot.
     progress->Quarantined();
     return;
@@ -269,6 +284,8 @@ void Raft::RetryReplication(MonotonicTime now) {
   for (auto& [follower, progress] : leading_.progress) {
     if (!progress.connected || progress.state == Progress::State::kQuarantined) continue;
     if (progress.fetching) continue;
+    // Where writes keep coming, the next one takes the commit index along.
+    const bool is_busy = std::exchange(progress.commit_carried, false);
     const bool overdue =
         progress.asked_at == kNever || now - progress.asked_at >= options_.retry_after;
     // That it is sure again [log.trusted-again], or whole and fit to lead [member.damaged-primary],
@@ -295,7 +312,7 @@ void Raft::RetryReplication(MonotonicTime now) {
       }
     } else if (!progress.inflights.empty()) {
       if (overdue) progress.ProbeBehindInflights();
-    } else if (progress.commit_sent < commit_ || (overdue && may_have_news)) {
+    } else if ((progress.commit_sent < commit_ && !is_busy) || (overdue && may_have_news)) {
       SendAppend(now, follower, progress, {});
     }
     if (progress.next <= log_.last_index() || progress.state == Progress::State::kProbe) {
@@ -307,7 +324,11 @@ void Raft::RetryReplication(MonotonicTime now) {
 void Raft::EvictCache() {
   const LogIndex stored = std::min(applied_, durable_);
   log_.EvictThrough(role_ == Role::kPrimary ? std::min(stored, HeldByAll()) : stored);
-  // What is applied late is read from the log then, as is what a repair keeps.
+  BoundCache();
+}
+
+// What is applied late is read from the log then, as is what a repair keeps.
+void Raft::BoundCache() {
   log_.EvictTo(options_.cache_bytes_max, durable_);
 }
 

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 
+#include "base/fifo.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "raft/progress.h"
@@ -109,7 +109,7 @@ struct ReadRounds {
     std::uint64_t round;
   };
 
-  std::deque<Read> waiting = {};
+  Fifo<Read> waiting = {};
   std::uint64_t next_id = 1;
   /// Each round has a new id. 0: none yet.
   std::uint64_t newest = 0;

@@ -22,6 +22,10 @@ constexpr std::size_t kLargeEntryBytes = 64U << 10;
 // So many committed entries do not wait for a follower's next tick.
 constexpr std::uint64_t kEntriesLaterMax = 64;
 
+bool IsLarge(const raft::Entry& entry) {
+  return entry.data.size() >= kLargeEntryBytes;
+}
+
 /// What a condition met, as far as the outcome tells.
 std::string WhatWasFound(const Outcome& outcome, const proto::Condition& condition) {
   if (outcome.write == 0) return "the entry is not as the condition wants it";
@@ -122,16 +126,9 @@ void Replica::ApplyCommitted() {
     const LogIndex first = raft_.applied() + 1;
     if (applying_in_pool_ || apply_blocked_ || first > raft_.applicable()) return;
     const LogIndex last = std::min(raft_.applicable(), first + (kApplyEntriesMax - 1));
-    std::vector<raft::Entry> entries = raft_.log().Cached(first, last, kApplyBytesMax);
-    if (entries.empty()) {
-      ApplyInPool({}, first, last);
-      return;
-    }
-    if (std::ranges::any_of(entries, [](const raft::Entry& entry) {
-          return entry.data.size() >= kLargeEntryBytes;
-        })) {
-      ApplyInPool(std::move(entries), first, last);
-      return;
+    const auto entries = raft_.log().Cached(first, last, kApplyBytesMax);
+    if (entries.empty() || std::ranges::any_of(entries, IsLarge)) {
+      return ApplyInPool(entries, first, last);
     }
     auto applied = machine_->Apply(entries, /*may_wait=*/false);
     if (!applied.ok()) {
@@ -141,22 +138,21 @@ void Replica::ApplyCommitted() {
         OnUnapplied(applied.status());
         return;
       }
-      ApplyInPool(std::move(entries), first, last);
-      return;
+      return ApplyInPool(entries, first, last);
     }
     OnAppliedEntries(*applied);
   }
   host_->Wake(this);
 }
 
-void Replica::ApplyInPool(std::vector<raft::Entry> entries, LogIndex first, LogIndex last) {
+void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, LogIndex last) {
   applying_in_pool_ = true;
   struct Work {
     std::vector<raft::Entry> entries;
     Result<std::vector<AppliedEntry>> applied{std::vector<AppliedEntry>()};
   };
   auto work = std::make_shared<Work>();
-  work->entries = std::move(entries);
+  work->entries.assign(entries.begin(), entries.end());
   InPool(
       [this, self = shared_from_this(), work, first, last] {
         if (work->entries.empty()) {

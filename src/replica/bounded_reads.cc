@@ -59,6 +59,8 @@ void Replica::OnReadIndexRequest(NodeId from, const proto::ReadIndexRequest& que
     reply->set_refused(true);
   }
   host_->Send(from, message);
+  raft_.SendCommit(host_->Now(), ReplicaOn(from));
+  if (NeedsTurn()) host_->Wake(this);
 }
 
 void Replica::OnReadIndexReply(NodeId from, const proto::ReadIndexReply& reply) {

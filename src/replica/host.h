@@ -39,9 +39,9 @@ class Scheduler {
   virtual ~Scheduler() = default;
   /// The clock, read now. Thread-safe.
   [[nodiscard]] virtual MonotonicTime Now() const = 0;
-  /// Give this replica a turn soon, and another at `when` at the latest.
+  /// Give this replica a turn soon; a tick at `when` at the latest.
   virtual void Wake(Replica* replica) = 0;
-  virtual void WakeAt(Replica* replica, MonotonicTime when) = 0;
+  virtual void WakeAt(Replica* replica, MonotonicTime when, MonotonicTime now) = 0;
   /// Runs `work` on that blocking pool, where askers take turns (env::Executor), and then `then` on
   /// the loop.
   virtual void RunInPool(Pool pool, const void* asker, env::Task work, env::Task then) = 0;

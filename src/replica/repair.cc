@@ -121,8 +121,9 @@ void Replica::FinishRepair(const std::shared_ptr<Repair>& finished) {
   const LogIndex read_to = import->base.index + above.size();
   if (read_to < log.last_index()) {
     if (!log.IsCached(read_to + 1)) return ReadRestOfLog(finished);
-    auto newer = log.Cached(read_to + 1, log.last_index(), std::numeric_limits<std::size_t>::max());
-    std::move(newer.begin(), newer.end(), std::back_inserter(above));
+    const auto newer =
+        log.Cached(read_to + 1, log.last_index(), std::numeric_limits<std::size_t>::max());
+    above.insert(above.end(), newer.begin(), newer.end());
   }
   const bool agree = std::ranges::all_of(above, [&](const raft::Entry& entry) {
     return log.TermAt(entry.index) == std::optional<Term>(entry.term);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "base/check.h"
 #include "features/features.h"
@@ -103,10 +104,7 @@ bool Replica::IsGenuine(ReplicaId id, const env::PeerIdentity& from) const {
 }
 
 void Replica::NoteUnknownReplica(ReplicaId id, NodeId node) {
-  bool known = false;
-  raft::ForEachMember(raft_.members(),
-                      [&](const raft::Member& member) { known = known || member.id == id; });
-  if (known) return;
+  if (NodeOf(id) == node) return;
   if (strangers_.size() >= kStrangersMax) strangers_.clear();
   strangers_[id] = node;
 }
@@ -123,7 +121,8 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
   NoteUnknownReplica(message.from, from.node);
   raft_.Step(now, message);
   if (writes_.has_traced()) NoteFollowers(now);
-  host_->Wake(this);
+  // Of the acknowledgements of an entry, one commits it. The others need no turn.
+  if (!std::holds_alternative<raft::AppendReply>(message.body) || NeedsTurn()) host_->Wake(this);
 }
 
 void Replica::Tick(MonotonicTime now) {
@@ -137,15 +136,12 @@ void Replica::Tick(MonotonicTime now) {
     ExpireRequests(now);
   }
   // A tick may end the role, or commit what nobody needs to be told of.
-  const bool leads = raft_.role() == raft::Role::kPrimary;
-  if (leads) {
+  if (raft_.role() == raft::Role::kPrimary) {
     commit_watch_.Look(raft_.commit(), raft_.log().last_index(), now);
   } else {
     commit_watch_.Forget();
   }
-  const bool applies =
-      raft_.applicable() > raft_.applied() && !applying_in_pool_ && !apply_blocked_;
-  apply_due_ = apply_due_ || applies;
+  apply_due_ = apply_due_ || CanApply();
   // They waited for a transfer that may be over, or for an answer that may never come.
   if (writes_.has_unproposed() || reads_.Has(ReadQueue::Wait::kTime) ||
       reads_.Has(ReadQueue::Wait::kAgeProof)) {
@@ -155,7 +151,7 @@ void Replica::Tick(MonotonicTime now) {
   NoticeDamage();
   ContinueRepair(now);
   InstallImport();
-  if (raft_.HasReady() || applies || leads != leads_.has_value()) host_->Wake(this);
+  if (NeedsTurn()) host_->Wake(this);
 }
 
 void Replica::OnHeartbeat(NodeId primary, Term term, MonotonicTime now) {
@@ -186,13 +182,13 @@ void Replica::OnNodeDown(NodeId node, MonotonicTime now) {
   if (const ReplicaId id = ReplicaOn(node); id != ReplicaId()) raft_.OnProcessDown(id);
   if (raft_.primary() == ReplicaId() || NodeOf(raft_.primary()) != node) return;
   raft_.OnPrimaryDown(now);
-  host_->WakeAt(this, raft_.next_wakeup());
+  host_->WakeAt(this, raft_.next_wakeup(), now);
 }
 
 void Replica::OnUnlisted(NodeId node, Term term, MonotonicTime now) {
   if (term != raft_.term() || node != NodeOf(raft_.primary())) return;
   raft_.OnPrimaryDown(now);
-  host_->WakeAt(this, raft_.next_wakeup());
+  host_->WakeAt(this, raft_.next_wakeup(), now);
 }
 
 void Replica::OnNodeConnected(NodeId node, MonotonicTime now) {
@@ -220,28 +216,35 @@ void Replica::CompactLog(LogIndex flushed, bool pressed) {
   log_->TruncatePrefix(shard_, base.index, base.term, base.members);
 }
 
-void Replica::OnStored(std::uint64_t persist_id, MonotonicTime now) {
+void Replica::OnStored(std::uint64_t persist_id, MonotonicTime now, Effects* effects) {
   std::uint64_t done = persist_id;
   LogIndex logged;
   while (!after_sync_.empty() &&
          (after_sync_.front().persist_id <= persist_id || !after_sync_.front().stores)) {
-    AfterSync& front = after_sync_.front();
+    AfterSync front = after_sync_.pop_front();
     done = front.persist_id;
     logged = std::max(logged, front.last);
-    std::move(front.messages.begin(), front.messages.end(), std::back_inserter(outbox_));
-    after_sync_.pop_front();
+    if (!stopped_) Send(std::move(front.messages), effects);
   }
   if (logged != LogIndex()) writes_.OnLogged(logged, now);
   raft_.OnPersisted(now, done);
   FinishInstall(persist_id);
-  host_->Wake(this);
+  if (stopped_) return;  // The shard's cell may be another replica's by now.
+  PublishFollows();
+  if (NeedsTurn()) host_->Wake(this);
 }
 
 // The turn.
 
-void Replica::ReadyPass(Effects* effects) {
-  // The clock is read after every request of this turn has arrived: leases are judged by it.
-  const MonotonicTime now = host_->Now();
+std::optional<Term> Replica::LedTerm() const {
+  return raft_.role() == raft::Role::kPrimary ? std::optional(raft_.term()) : std::nullopt;
+}
+
+bool Replica::NeedsTurn() const {
+  return raft_.HasReady() || LedTerm() != leads_ || (CanApply() && !MayApplyLater());
+}
+
+MonotonicTime Replica::ReadyPass(MonotonicTime now, Effects* effects) {
   if (host_->feature_level() >= features::kMembers1) {
     raft_.SetMembersFormat(raft::MembersFormat::kNumbered);
   }
@@ -258,9 +261,10 @@ void Replica::ReadyPass(Effects* effects) {
   } while (raft_.HasReady());
   FinishReads(now);
   FinishBoundedReads(now);
-  SendOutbox(effects);
-  if (const MonotonicTime wake = raft_.next_wakeup(); wake > now) host_->WakeAt(this, wake);
-  NoteBusy(now, host_->Now());
+  const MonotonicTime end = host_->Now();
+  if (const MonotonicTime wake = raft_.next_wakeup(); wake > now) host_->WakeAt(this, wake, end);
+  NoteBusy(now, end);
+  return end;
 }
 
 void Replica::InPool(env::Task work, env::Task then, Pool pool, const void* asker) {
@@ -307,8 +311,7 @@ void Replica::PublishFollows() {
 
 void Replica::PublishRole(MonotonicTime now) {
   cell_->PublishPrimary(NodeOf(raft_.primary()));
-  const bool leads = raft_.role() == raft::Role::kPrimary;
-  const std::optional<Term> now_leads = leads ? std::optional(raft_.term()) : std::nullopt;
+  const std::optional<Term> now_leads = LedTerm();
   const bool stands = raft_.role() == raft::Role::kCandidate;
   const std::optional<Term> stood_in =
       std::exchange(stands_in_, stands ? std::optional(raft_.term()) : std::nullopt);
@@ -336,7 +339,7 @@ void Replica::PublishRole(MonotonicTime now) {
 void Replica::CarryOut(raft::Ready ready, MonotonicTime now, Effects* effects) {
   const bool stores = ready.stores();
   const LogIndex last = ready.entries.empty() ? LogIndex() : ready.entries.back().index;
-  std::move(ready.messages.begin(), ready.messages.end(), std::back_inserter(outbox_));
+  Send(std::move(ready.messages), effects);
   if (ready.base) replaced_->persist_id = ready.persist_id;
   if (stores) {
     storage::LogUpdate update;
@@ -360,8 +363,7 @@ void Replica::CarryOut(raft::Ready ready, MonotonicTime now, Effects* effects) {
   }
   if (ready.persist_id == 0) return;
   if (!stores && after_sync_.empty()) {
-    std::move(ready.messages_after_sync.begin(), ready.messages_after_sync.end(),
-              std::back_inserter(outbox_));
+    Send(std::move(ready.messages_after_sync), effects);
     raft_.OnPersisted(now, ready.persist_id);
     PublishFollows();
     return;
@@ -390,12 +392,11 @@ void Replica::Fetch(const raft::Fetch& fetch) {
       Pool::kApplies);
 }
 
-void Replica::SendOutbox(Effects* effects) {
-  for (raft::Message& message : outbox_) {
+void Replica::Send(std::vector<raft::Message> messages, Effects* effects) const {
+  for (raft::Message& message : messages) {
     const NodeId to = NodeOf(message.to);
     if (to != NodeId()) effects->messages.push_back({to, shard_, std::move(message)});
   }
-  outbox_.clear();
 }
 
 void Replica::FillStatus(proto::ReplicaStatus* status, MonotonicTime now,

@@ -1,21 +1,22 @@
 // One replica of one shard: drives its Raft core, stores, sends, applies and answers.
 //
 // It lives on one event loop. Events (messages, requests, finished syncs, ticks) change the core or
-// wait in the mailbox, and ask the host for a turn; a turn does for all of them what raft/raft.h
-// says, and leaves its effects for the host to carry out together with other replicas' effects: one
-// log write and one message per peer for all shards of a loop.
+// wait in the mailbox, and ask the host for a turn where there is work for one; a turn does for all
+// of them what raft/raft.h says, and leaves its effects for the host to carry out together with
+// other replicas' effects: one log write and one message per peer for all shards of a loop.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
+#include "base/fifo.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "env/loop.h"
@@ -95,7 +96,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void Get(const wire::PointGet& get, const ReadTimes& times, PointGetCaller* caller);
   void NoteBusy(MonotonicTime begin, MonotonicTime end) { load_.SpentOnLoop(end - begin, end); }
   void Receive(const env::PeerIdentity& from, const raft::Message& message, MonotonicTime now);
-  void OnStored(std::uint64_t persist_id, MonotonicTime now);
+  /// The messages that have waited for it go to `effects`; mostly no turn is needed then.
+  void OnStored(std::uint64_t persist_id, MonotonicTime now, Effects* effects);
   void Tick(MonotonicTime now);
   void OnHeartbeat(NodeId primary, Term term, MonotonicTime now);
   void OnPromise(const env::PeerIdentity& from, Term term, MonotonicTime sent_at,
@@ -165,8 +167,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// nothing.)
   [[nodiscard]] bool Needs(NodeId node, const std::function<bool(NodeId)>& is_heard) const;
 
-  /// Does what is to be done. The host calls it after Wake, and carries out the effects.
-  void ReadyPass(Effects* effects);
+  /// Does what is to be done. The host calls it after Wake, and carries out the effects. `now` was
+  /// read after the last request had arrived: leases are judged by it. Returns when it ended, so
+  /// that one reading of the clock serves two turns.
+  MonotonicTime ReadyPass(MonotonicTime now, Effects* effects);
 
   /// Answers everything that waits, and all that comes later, with kNotPrimary: the node stops,
   /// another takes over.
@@ -205,7 +209,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void PublishRole(MonotonicTime now);
   void CarryOut(raft::Ready ready, MonotonicTime now, Effects* effects);
   void Fetch(const raft::Fetch& fetch);
-  void SendOutbox(Effects* effects);
+  void Send(std::vector<raft::Message> messages, Effects* effects) const;
+  /// The term in which the core leads; leads_ follows with the next turn.
+  [[nodiscard]] std::optional<Term> LedTerm() const;
+  /// Of an event that has changed nothing but the core: whether a turn would do anything.
+  [[nodiscard]] bool NeedsTurn() const;
   /// As Host::RunInPool; the time that `work` takes counts as this shard's.
   void InPool(env::Task work, env::Task then, Pool pool = Pool::kRequests,
               const void* asker = nullptr);
@@ -228,6 +236,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   [[nodiscard]] const raft::Progress* ProgressOf(ReplicaId id) const;
   /// Whether that directory may speak for the replica: it is the member's, or the replica is none.
   [[nodiscard]] bool IsGenuine(ReplicaId id, const env::PeerIdentity& from) const;
+  /// Of one that IsGenuine.
   void NoteUnknownReplica(ReplicaId id, NodeId node);
 
   // damage.cc
@@ -315,8 +324,12 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // apply.cc: the state machine.
   void ApplyCommitted();
+  [[nodiscard]] bool CanApply() const {
+    return raft_.applicable() > raft_.applied() && !applying_in_pool_ && !apply_blocked_;
+  }
   [[nodiscard]] bool MayApplyLater() const;
-  void ApplyInPool(std::vector<raft::Entry> entries, LogIndex first, LogIndex last);
+  /// No entries: they are read from the log.
+  void ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, LogIndex last);
   void OnUnapplied(const Status& status);
   void OnAppliedEntries(const std::vector<AppliedEntry>& applied);
   void ContinueSum();
@@ -363,9 +376,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// To whom the role was handed over since this replica led last: a hint for clients.
   ReplicaId handed_to_;
 
-  // Waiting for a sync, in order; and then to be sent.
-  std::deque<AfterSync> after_sync_;
-  std::vector<raft::Message> outbox_;
+  /// Waiting for a sync, in order.
+  Fifo<AfterSync> after_sync_;
 
   // Snapshots on their way to followers.
   std::map<ReplicaId, std::unique_ptr<SnapshotSender>> senders_;

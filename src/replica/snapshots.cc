@@ -48,7 +48,7 @@ void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
     if (turn != nullptr) raft_.OnSnapshotStarted(to, raft_.applied());
     return turn;
   };
-  services.wake_at = [this](MonotonicTime when) { host_->WakeAt(this, when); };
+  services.wake_at = [this](MonotonicTime when) { host_->WakeAt(this, when, host_->Now()); };
   services.send = [this, to](proto::SnapshotMessage message) {
     return SendSnapshot(NodeOf(to), std::move(message));
   };

@@ -127,7 +127,7 @@ StateMachine::~StateMachine() {
   data_->Detach(this);
 }
 
-Result<std::vector<AppliedEntry>> StateMachine::Apply(const std::vector<raft::Entry>& entries,
+Result<std::vector<AppliedEntry>> StateMachine::Apply(std::span<const raft::Entry> entries,
                                                       bool may_wait) {
   RF_CHECK(!entries.empty() && entries.front().index == applied().index + 1);
   Batch batch;

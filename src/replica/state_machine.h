@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -48,7 +49,7 @@ class StateMachine final : private storage::MemoryState {
   /// left for the next call, for at its index the data must be seen; and those behind touches of
   /// much. With `may_wait` false it answers kOverloaded where it would have to wait for the disk:
   /// try again off the loop with true. Any other error is final for the replica.
-  Result<std::vector<AppliedEntry>> Apply(const std::vector<raft::Entry>& entries, bool may_wait);
+  Result<std::vector<AppliedEntry>> Apply(std::span<const raft::Entry> entries, bool may_wait);
 
   /// The data as of applied(), when the last Apply ended with a Verify; once, else null.
   [[nodiscard]] std::unique_ptr<storage::Cursor> TakeCursor() { return std::move(cursor_); }

@@ -34,7 +34,7 @@ void WriteQueue::OnProposed(PendingWrite write) {
 }
 
 void WriteQueue::OnLogged(LogIndex index, MonotonicTime now) {
-  if (!proposed_.empty()) logged_.emplace_back(index, now);
+  if (!proposed_.empty()) logged_.push_back({index, now});
 }
 
 void WriteQueue::OnReplicated(NodeId follower, LogIndex match, MonotonicTime now) {
@@ -48,8 +48,7 @@ void WriteQueue::OnReplicated(NodeId follower, LogIndex match, MonotonicTime now
 
 std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, MonotonicTime now) {
   if (proposed_.empty() || proposed_.front().index != index) return std::nullopt;
-  std::optional<PendingWrite> write(std::move(proposed_.front()));
-  proposed_.pop_front();
+  std::optional<PendingWrite> write(proposed_.pop_front());
   bytes_ -= write->bytes;
   if (write->trace != nullptr) --traced_;
   if (!write->reply) return std::nullopt;

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/fifo.h"
 #include "base/ids.h"
 #include "replica/host.h"
 #include "replica/request.h"
@@ -75,13 +75,13 @@ class WriteQueue {
   Keeper* const keeper_;
   std::vector<Request> unproposed_;
   /// By index. One that was answered at its deadline stays until its entry is applied.
-  std::deque<PendingWrite> proposed_;
+  Fifo<PendingWrite> proposed_;
   /// Of both.
   std::size_t bytes_ = 0;
   /// How many of proposed_ have a trace.
   std::size_t traced_ = 0;
   /// Up to where the own log was synced, and when, as far as proposed_ needs it.
-  std::deque<std::pair<LogIndex, MonotonicTime>> logged_;
+  Fifo<std::pair<LogIndex, MonotonicTime>> logged_;
   MonotonicTime committed_at_ = kNever;
 };
 

@@ -23,6 +23,7 @@ const char* Doing(rocksdb::BackgroundErrorReason reason) {
 }  // namespace
 
 Status BackgroundErrors::health() const {
+  if (!has_failed_) return {};
   const std::lock_guard lock(mutex_);
   return first_;
 }
@@ -30,6 +31,7 @@ Status BackgroundErrors::health() const {
 void BackgroundErrors::Record(const Status& error) {
   const std::lock_guard lock(mutex_);
   if (first_.ok()) first_ = error;
+  has_failed_ = true;
 }
 
 void BackgroundErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason,

@@ -1,6 +1,7 @@
 // Remembers the first error of RocksDB's background work or of a write: it is final.
 #pragma once
 
+#include <atomic>
 #include <mutex>
 
 #include <rocksdb/listener.h>
@@ -24,6 +25,8 @@ class BackgroundErrors : public rocksdb::EventListener {
  private:
   mutable std::mutex mutex_;
   Status first_;
+  /// Every apply asks: no lock is taken before there is an error.
+  std::atomic<bool> has_failed_ = false;
 };
 
 }  // namespace ringfort::rocks

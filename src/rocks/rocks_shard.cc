@@ -453,8 +453,8 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
   } else if (!lock.try_lock()) {
     return {Code::kOverloaded, "a flush is about to begin (try again soon)"};
   }
-  RF_CHECK(applied >= this->applied()) << "the applied mark of " << place_.family->GetName()
-                                       << " would go back to " << applied.index;
+  RF_CHECK(applied >= applied_) << "the applied mark of " << place_.family->GetName()
+                                << " would go back to " << applied.index;
   if (Status health = place_.errors->health(); !health.ok()) return health;
   if (Status room = MakeRoom(may_wait); !room.ok()) return room;
   if (!mutations.empty()) {

@@ -121,7 +121,8 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   std::vector<storage::Mutation> left_behind_;  // Guarded by applying_.
   storage::Applied written_;                    // Guarded by applying_.
   mutable std::mutex mutex_;
-  storage::Applied applied_;  // Guarded by mutex_.
+  /// Changed with both mutexes, read with either.
+  storage::Applied applied_;
   /// Changed with both mutexes, searched with mutex_.
   mutable RecentWrites recent_;
   /// Of what it may hold, in per cent: replicas that fill up alike do not drain all at once.

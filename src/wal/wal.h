@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -11,7 +12,6 @@
 #include <mutex>
 #include <string>
 #include <thread>
-#include <unordered_map>
 #include <vector>
 
 #include "base/duration_histogram.h"
@@ -137,7 +137,7 @@ class Wal final : public storage::LogStore {
   // The writer's.
   LogTail tail_;
   BatchBuilder batch_;
-  std::unordered_map<ShardId, Planned> planned_;
+  boost::unordered_flat_map<ShardId, Planned, std::hash<ShardId>> planned_;
   Status failure_;
 
   /// Guards state_ and segments_; the writer, which alone changes them, reads them without it.

@@ -256,23 +256,23 @@ Write ViewOf(const proto::Write& write) {
   return view;
 }
 
-SharedBytes EncodeCommand(const Command& command) {
+[[gnu::flatten]] SharedBytes EncodeCommand(const Command& command) {
   FieldWriter<CountingSink> counter;
   WriteFields(command, counter);
-  return SharedBytes::Filled(counter.sink.bytes(), [&command](char* begin) {
-    FieldWriter<MemorySink> writer{MemorySink(begin)};
+  return SharedBytes::Filled(counter.sink.bytes(), [&](char* begin) {
+    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
     WriteFields(command, writer);
   });
 }
 
-std::optional<Command> DecodeCommand(std::string_view bytes) {
+[[gnu::flatten]] std::optional<Command> DecodeCommand(std::string_view bytes) {
+  std::optional<Command> command(std::in_place);
   try {
-    Command command;
-    ReadFields({bytes.data(), bytes.size()}, &command);
-    return command;
+    ReadFields({bytes.data(), bytes.size()}, &*command);
   } catch (const protozero::exception&) {
-    return std::nullopt;
+    command.reset();
   }
+  return command;
 }
 
 FeatureLevel LevelOfCommand(std::string_view bytes) {

@@ -1,8 +1,11 @@
 // Protobuf's encoding, read and written without its objects: for what every put or get passes. The
 // files in proto/ stay the definition, and tests compare with what protobuf itself makes of them.
+// A function that reads or writes a whole message is [[gnu::flatten]]: a call for each field would
+// cost more than the field (decision 0041).
 #pragma once
 
 #include <bit>
+#include <boost/container/small_vector.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <protozero/pbf_reader.hpp>
@@ -49,11 +52,22 @@ class CountingSink {
     bytes_ += bytes.size();
     if (bytes.size() >= kSharedBytesMin) shared_bytes_ += bytes.size();
   }
+  /// Of a message within another: `write` gives its fields to this sink.
+  void Nested(const auto& write) {
+    const std::size_t place = lengths_.size();
+    lengths_.push_back(bytes_);
+    write();
+    lengths_[place] = bytes_ - lengths_[place];
+    Varint(lengths_[place]);
+  }
 
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] std::size_t shared_bytes() const { return shared_bytes_; }
+  /// Of the nested messages, in the order in which they began.
+  [[nodiscard]] const std::size_t* lengths() const { return lengths_.data(); }
 
  private:
+  boost::container::small_vector<std::size_t, 64> lengths_;
   std::size_t bytes_ = 0;
   std::size_t shared_bytes_ = 0;
 };
@@ -61,9 +75,10 @@ class CountingSink {
 /// Writes into memory that has room for what was counted, less what is shared.
 class MemorySink {
  public:
-  /// `rope` gets what is shared, behind all that was written before it. Null: nothing is.
-  explicit MemorySink(char* begin, ByteRope* rope = nullptr)
-      : begin_(begin), next_(begin), rope_(rope) {}
+  /// It is given the same as `counted` was, which outlives it. `rope` gets what is shared, behind
+  /// all that was written before it. Null: nothing is.
+  MemorySink(const CountingSink& counted, char* begin, ByteRope* rope = nullptr)
+      : next_length_(counted.lengths()), begin_(begin), next_(begin), rope_(rope) {}
 
   void Varint(std::uint64_t value) { next_ += protozero::add_varint_to_buffer(next_, value); }
   void Append(std::string_view bytes) { next_ = CopyInPieces(bytes, next_); }
@@ -73,11 +88,16 @@ class MemorySink {
     rope_->Append(bytes);
     next_ = begin_;
   }
+  void Nested(const auto& write) {
+    Varint(*next_length_++);
+    write();
+  }
 
   /// Written since the last bytes that were shared.
   [[nodiscard]] std::size_t bytes() const { return static_cast<std::size_t>(next_ - begin_); }
 
  private:
+  const std::size_t* next_length_;
   char* begin_;
   char* next_;
   ByteRope* rope_;
@@ -109,19 +129,10 @@ struct FieldWriter {
     sink.Varint(bytes.size());
     sink.Append(bytes);
   }
-  /// `write` is given a FieldWriter of any sink, perhaps twice, and writes the same each time.
+  /// `write` is given this writer.
   void Message(int number, const auto& write) {
     sink.Varint(BytesTag(number));
-    if constexpr (std::is_same_v<Sink, CountingSink>) {
-      const std::size_t before = sink.bytes();
-      write(*this);
-      sink.Varint(sink.bytes() - before);
-    } else {
-      FieldWriter<CountingSink> counter;
-      write(counter);
-      sink.Varint(counter.sink.bytes());
-      write(*this);
-    }
+    sink.Nested([&] { write(*this); });
   }
 
   Sink sink;

@@ -108,15 +108,18 @@ proto::Response ResponseOf(const GotEntry& got) {
   return response;
 }
 
-std::size_t ResponseBytes(const GotEntry& got) {
+[[gnu::flatten]] std::size_t ResponseBytes(const GotEntry& got) {
   FieldWriter<CountingSink> counter;
   WriteGot(got, counter);
   return counter.sink.bytes();
 }
 
-void AppendResponseFrame(std::string* out, std::uint64_t request_id, const GotEntry& got) {
-  AppendFilledFrame(out, FrameType::kResponse, request_id, ResponseBytes(got), [&got](char* begin) {
-    FieldWriter<MemorySink> writer{MemorySink(begin)};
+[[gnu::flatten]] void AppendResponseFrame(std::string* out, std::uint64_t request_id,
+                                          const GotEntry& got) {
+  FieldWriter<CountingSink> counter;
+  WriteGot(got, counter);
+  AppendFilledFrame(out, FrameType::kResponse, request_id, counter.sink.bytes(), [&](char* begin) {
+    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
     WriteGot(got, writer);
   });
 }

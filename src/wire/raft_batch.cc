@@ -220,12 +220,11 @@ void WriteFields(const ShardMessage& body, auto& out) {
 }
 
 /// False: it has no body.
-bool ReadFields(FieldReader in, ShardMessage* out) {
+[[gnu::flatten]] bool ReadFields(FieldReader in, ShardMessage* out) {
   using Proto = proto::RaftMessage;
   bool has_body = false;
-  const auto read_body = [&](auto body) {
-    ReadFields(in.get_message(), &body);
-    out->message.body = std::move(body);
+  const auto read_body = [&]<typename Body>(Body /*empty*/) {
+    ReadFields(in.get_message(), &out->message.body.emplace<Body>());
     has_body = true;
   };
   while (in.next()) {
@@ -306,12 +305,12 @@ Status CheckMessage(const raft::Message& message) {
 
 }  // namespace
 
-ByteRope EncodeBatch(std::span<const ShardMessage> messages) {
+[[gnu::flatten]] ByteRope EncodeBatch(std::span<const ShardMessage> messages) {
   FieldWriter<CountingSink> counter;
   WriteBatch(messages, counter);
   std::string own(counter.sink.bytes() - counter.sink.shared_bytes(), '\0');
   ByteRope rope;
-  FieldWriter<MemorySink> writer{MemorySink(own.data(), &rope)};
+  FieldWriter<MemorySink> writer{MemorySink(counter.sink, own.data(), &rope)};
   WriteBatch(messages, writer);
   own.resize(writer.sink.bytes());
   *rope.end() = std::move(own);
@@ -322,7 +321,7 @@ bool IsBatch(std::string_view peer_message) {
   return peer_message.starts_with(static_cast<char>(BytesTag(proto::PeerMessage::kRaft)));
 }
 
-Result<std::vector<std::string_view>> SplitBatch(std::string_view peer_message) {
+[[gnu::flatten]] Result<std::vector<std::string_view>> SplitBatch(std::string_view peer_message) {
   constexpr auto kBytes = protozero::pbf_wire_type::length_delimited;
   std::vector<std::string_view> messages;
   try {

@@ -84,7 +84,7 @@ std::vector<Entry> Story::KeptAbove(std::uint32_t id, const LogBase& base) const
   std::vector<Entry> kept;
   if (log.TermAt(base.index) != std::optional<Term>(base.term)) return kept;
   for (LogIndex index = base.index + 1; index <= log.last_index(); ++index) {
-    const std::vector<Entry> cached = log.Cached(index, index, 0);
+    const auto cached = log.Cached(index, index, 0);
     kept.push_back(cached.empty() ? *node.disk.Find(index) : cached.front());
   }
   return kept;

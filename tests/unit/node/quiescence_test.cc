@@ -87,7 +87,7 @@ TEST_F(QuiescedFollower, UnlistingAnotherTermOrByAnotherNodeDoesNothing) {
 // down the list of voters waits so long before it follows up an unlisting.)
 TEST_F(QuiescedFollower, AWakeBeyondTheNextTickIsNotForgotten) {
   Quiesce();
-  world_.shards().WakeAt(&world_.replica(), world_.loop().Now() + 35ms);
+  world_.shards().WakeAt(&world_.replica(), world_.loop().Now() + 35ms, world_.loop().Now());
   EXPECT_FALSE(world_.is_quiesced());
 }
 

@@ -44,7 +44,7 @@ void Compare(const Log& log, const Twin& twin, Random* random) {
             std::pair(term, index) >= std::pair(twin.At(twin.last()), twin.last()));
 
   const std::size_t bytes_max = random->Below(300);
-  const std::vector<Entry> some = log.Cached(index, twin.last(), bytes_max);
+  const auto some = log.Cached(index, twin.last(), bytes_max);
   EXPECT_EQ(some.empty(), !log.IsCached(index));
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < some.size(); ++i) {

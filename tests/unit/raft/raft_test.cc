@@ -47,8 +47,8 @@ class Core : public testing::Test {
       const Ready ready = raft_->TakeReady(now_);
       if (!ready.messages_after_sync.empty()) said_ = ready.messages_after_sync.back();
       if (ready.persist_id != 0) raft_->OnPersisted(now_, ready.persist_id);
-      if (raft_->applicable() > raft_->applied()) raft_->OnApplied(raft_->applicable());
     }
+    if (raft_->applicable() > raft_->applied()) raft_->OnApplied(raft_->applicable());
   }
   void Hear(std::uint32_t from, Term term, Body body) {
     raft_->Step(now_, Message{ReplicaId(from), ReplicaId(1), term, std::move(body)});

@@ -146,7 +146,10 @@ TEST_F(Batches, TellWhatTheyFoundTheFirstTimeOnly) {
       Newest(Write({kSession, ++sequence_, 1}, {Put("a", "2"), Delete("a"), Put("a", "3")}));
   command.mutable_write()->set_return_previous(true);
   const auto apply = [&] {
-    return shard_.machine().Apply({EntryOf(shard_.next(), command)}, true).value().front();
+    return shard_.machine()
+        .Apply(std::vector{EntryOf(shard_.next(), command)}, true)
+        .value()
+        .front();
   };
   const AppliedEntry first = apply();
   ASSERT_EQ(first.previous.size(), 3U);

@@ -189,7 +189,7 @@ class RepairedFollower : public DamagedFollower {
     auto data = source_.Open(kSource).value();
     auto machine = StateMachine::Load(data).value();
     for (std::uint64_t i = 1; i <= base; ++i) {
-      ASSERT_TRUE(machine->Apply({EntryAt(i)}, true).ok());
+      ASSERT_TRUE(machine->Apply(std::vector{EntryAt(i)}, true).ok());
     }
     snapshot_ = (data.reset(), machine.reset(), source_.Export(kSource).value());
   }

@@ -91,12 +91,14 @@ void LoneReplica::RunReadyPasses() {
   for (int turns = 0; std::exchange(awake_, false); ++turns) {
     RF_CHECK(turns < 10'000) << "the replica asks for turns without end";
     Effects effects;
-    replica_->ReadyPass(&effects);
+    replica_->ReadyPass(now_, &effects);
     std::move(effects.messages.begin(), effects.messages.end(), std::back_inserter(sent_));
     if (effects.updates.empty()) continue;
     log_.Append(std::move(effects.updates), [this, stored = effects.stored](const Status& status) {
       RF_CHECK(status.ok());
-      for (const auto& [replica, persist_id] : stored) replica->OnStored(persist_id, now_);
+      Effects freed;
+      for (const auto& [replica, persist_id] : stored) replica->OnStored(persist_id, now_, &freed);
+      std::ranges::move(freed.messages, std::back_inserter(sent_));
     });
   }
 }

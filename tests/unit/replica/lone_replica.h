@@ -92,6 +92,7 @@ class LoneReplica final : public Host {
   [[nodiscard]] sim::MemoryLogStore& log() { return log_; }
   [[nodiscard]] std::optional<Term> leads() const { return leads_; }
   [[nodiscard]] std::size_t exports() const { return exports_.size(); }
+  [[nodiscard]] bool wants_turn() const { return awake_; }
   [[nodiscard]] bool pool_is_empty() const { return pool_.empty(); }
   [[nodiscard]] bool failed() const { return failed_; }
   [[nodiscard]] std::vector<Effects::Outgoing> TakeMessages() { return std::exchange(sent_, {}); }
@@ -128,7 +129,9 @@ class LoneReplica final : public Host {
   // Host
   [[nodiscard]] MonotonicTime Now() const override { return now_; }
   void Wake(Replica*) override { awake_ = true; }
-  void WakeAt(Replica*, MonotonicTime when) override { wake_at_ = std::min(wake_at_, when); }
+  void WakeAt(Replica*, MonotonicTime when, MonotonicTime /*now*/) override {
+    wake_at_ = std::min(wake_at_, when);
+  }
   void RunInPool(Pool pool, const void* /*asker*/, env::Task work, env::Task then) override {
     const bool held = hold_exports && pool == Pool::kWholeShards;
     (held ? exports_ : pool_).emplace_back(std::move(work), std::move(then));

@@ -103,8 +103,8 @@ TEST_F(RecoveredData, HoldsEveryEntryOfTheLogAndNoSession) {
   ASSERT_TRUE(machine.ok());
   EXPECT_EQ((*machine)->session_count(), 0U);
   // A write that was open finds no session: whether it was made, nobody says.
-  const auto retried =
-      (*machine)->Apply({EntryOf(LogIndex(1'000'001), Write({1, 3}, {Put("a", "2")}))}, true);
+  const auto retried = (*machine)->Apply(
+      std::vector{EntryOf(LogIndex(1'000'001), Write({1, 3}, {Put("a", "2")}))}, true);
   ASSERT_TRUE(retried.ok());
   EXPECT_EQ(retried->front().outcome.code, Code::kSessionExpired);
 }

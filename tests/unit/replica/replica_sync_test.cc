@@ -156,6 +156,70 @@ TEST_F(Follower, AVoteTellsWhatItsNodePromisedThePrimaryBefore) {
   EXPECT_EQ(votes[0].lockout_left, Duration(milliseconds(150)));
 }
 
+TEST_F(Follower, AcknowledgesWithoutAnotherTurn) {
+  follower_.Hear(1, Term(1), Append(0, {EntryOf(LogIndex(1), OpenSession())}, 0));
+  follower_.RunReadyPasses();
+  ASSERT_TRUE(follower_.Sync());
+  EXPECT_FALSE(follower_.wants_turn());
+  EXPECT_EQ(Replies().size(), 1U);
+  EXPECT_TRUE(follower_.cell().Follows(Term(1), NodeId(1)));
+}
+
+// Another replica of the shard may have the cell by then.
+TEST_F(Follower, WhoHasEndedSaysNothingOfALateSync) {
+  follower_.Hear(1, Term(1), Append(0, {EntryOf(LogIndex(1), OpenSession())}, 0));
+  follower_.RunReadyPasses();
+  follower_.replica().Stop();
+  ASSERT_TRUE(follower_.Sync());
+  EXPECT_TRUE(Replies().empty());
+  EXPECT_FALSE(follower_.cell().Follows(Term(1), NodeId(1)));
+}
+
+TEST(PrimaryOfThree, TakesATurnOnlyForTheAcknowledgementThatCommits) {
+  LoneReplica primary;
+  primary.Lead();
+  primary.Acknowledge(3);
+  primary.Settle();
+  const auto answer = primary.Ask(OpenRequest());
+  primary.RunReadyPasses();
+  ASSERT_TRUE(primary.Sync());
+  EXPECT_FALSE(primary.wants_turn());
+  primary.Acknowledge(2);
+  primary.RunReadyPasses();
+  EXPECT_EQ(answer->calls, 1);
+  primary.Acknowledge(3);
+  EXPECT_FALSE(primary.wants_turn());
+}
+
+TEST(PrimaryOfThree, WakesForAFollowerThatClaimsMoreThanThereIs) {
+  LoneReplica primary;
+  primary.Lead();
+  raft::AppendReply claim;
+  claim.accepted = true;
+  claim.match = LogIndex(9);
+  primary.Hear(2, *primary.leads(), claim);
+  EXPECT_TRUE(primary.wants_turn());
+}
+
+TEST(PrimaryOfThree, TellsTheCommitAtOnceToAFollowerOnWhichAReadWaits) {
+  LoneReplica primary;
+  primary.Lead();
+  primary.Ask(OpenRequest());
+  primary.Settle();
+  primary.Acknowledge(2);
+  primary.Settle();
+  const auto asked = [&primary] {
+    static_cast<void>(primary.TakeMessages());
+    primary.replica().OnReadIndexRequest(NodeId(2), proto::ReadIndexRequest());
+    primary.RunReadyPasses();
+    return primary.Take<raft::AppendRequest>();
+  };
+  const std::vector<raft::AppendRequest> told = asked();
+  ASSERT_EQ(told.size(), 1U);
+  EXPECT_EQ(told[0].commit, LogIndex(2));
+  EXPECT_TRUE(asked().empty()) << "it knows by now";
+}
+
 TEST(PrimaryOfThree, DoesNotCountItsOwnUnsyncedEntries) {
   LoneReplica primary;
   primary.Lead();

@@ -92,7 +92,7 @@ TEST_F(Machine, OtherKindsOfEntriesOnlyMoveTheMark) {
   const raft::Entry noop{Term(2), shard_.next(), raft::EntryKind::kNoop, SharedBytes()};
   const raft::Entry members{Term(2), shard_.next() + 1, raft::EntryKind::kMembers,
                             SharedBytes("?")};
-  ASSERT_TRUE(shard_.machine().Apply({noop, members}, false).ok());
+  ASSERT_TRUE(shard_.machine().Apply(std::vector{noop, members}, false).ok());
   EXPECT_EQ(shard_.data().applied(), (storage::Applied{LogIndex(3), Term(2)}));
   EXPECT_EQ(Dump(shard_.data()).size(), before.size());
 }
@@ -103,7 +103,7 @@ TEST_F(Machine, AnUnknownEntryIsFinalAndChangesNothing) {
   const std::string before = Dump(shard_.data());
   const raft::Entry good = EntryOf(shard_.next(), Next({Put("a", "1")}));
   const auto refusal = [&](const raft::Entry& entry) {
-    const Status status = shard_.machine().Apply({good, entry}, true).status();
+    const Status status = shard_.machine().Apply(std::vector{good, entry}, true).status();
     EXPECT_EQ(status.code(), Code::kUnsupported) << status.ToString();
     EXPECT_EQ(Dump(shard_.data()), before);
     EXPECT_EQ(shard_.machine().session_count(), 1U);

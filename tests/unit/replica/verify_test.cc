@@ -55,7 +55,7 @@ TEST(MachineAtAVerify, StopsThereAndShowsTheDataOfThatIndex) {
   const auto at_verify = shard.machine().TakeCursor();
   const auto now = shard.data().OpenCursor();
   ASSERT_NE(at_verify, nullptr);
-  ASSERT_TRUE(shard.machine().Apply({entries.back()}, true).ok());
+  ASSERT_TRUE(shard.machine().Apply(std::vector{entries.back()}, true).ok());
   EXPECT_EQ(shard.machine().TakeCursor(), nullptr);
   EXPECT_EQ(shard.Get("a"), (LoneMachine::Found{"2", 4}));
   EXPECT_EQ(ReadAll(at_verify.get()), ReadAll(now.get()));
