@@ -1,7 +1,6 @@
 // The writer's loop, and what other threads ask of the log.
 #include "wal/wal.h"
 
-#include <sched.h>
 #include <time.h>
 
 #include <algorithm>
@@ -278,22 +277,13 @@ Wal::Written Wal::written() const {
 }
 
 void Wal::RunWriter() {
-  bool gathers = false;
   while (true) {
     std::vector<Work> works;
     Truncations truncations;
     storage::LogUpdate again;
     {
       std::unique_lock lock(queue_mutex_);
-      gathers = gathers || !queue_.empty();
       wake_writer_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
-      if (gathers) {
-        // Whoever is ready to run may have more to write, and a sync costs the same for all. Nobody
-        // is waited for: on a processor that is idle this returns at once.
-        lock.unlock();
-        ::sched_yield();
-        lock.lock();
-      }
       if (queue_.empty()) return;
       std::uint64_t bytes = 0;
       while (!queue_.empty() &&
@@ -302,7 +292,6 @@ void Wal::RunWriter() {
         works.push_back(std::move(queue_.front()));
         queue_.pop_front();
       }
-      gathers = works.size() > 1 || works.front().updates.size() > 1;
       truncations.swap(truncations_);
       if (!relocations_.empty()) {
         again = std::move(relocations_.front());
