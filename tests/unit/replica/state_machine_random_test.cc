@@ -32,7 +32,8 @@ class RandomCommands {
       command.mutable_keep_session()->set_first_unanswered(random_.Next() |
                                                            (std::uint64_t{1} << 63));
     }
-    command = Newer(std::move(command), command.has_open_session() ? sessions_.back().session : 0);
+    const std::uint64_t drawn = command.has_open_session() ? sessions_.back().session : 0;
+    command = Newer(std::move(command), drawn);
     ends_ = ends_ || random_.OneIn(100);
     if (!ends_) return command;
     // A new primary's clock may be behind.
