@@ -11,6 +11,7 @@
 #include <rocksdb/table.h>
 
 #include "rocks/durable_links.h"
+#include "rocks/insert_hints.h"
 #include "rocks/no_options_files.h"
 #include "rocks/read_watch.h"
 #include "rocks/shared_directories.h"
@@ -74,6 +75,7 @@ rocksdb::ColumnFamilyOptions ReplicaOptions(std::shared_ptr<rocksdb::Cache> cach
   // reason there is no memtable bloom filter: it is allocated in full beforehand.
   family.arena_block_size = 8 * kKiB;
   family.write_buffer_size = kMemtableBytesNever;
+  family.memtable_insert_with_hint_prefix_extractor = std::make_shared<InsertHints>();
   family.table_properties_collector_factories.push_back(std::make_shared<EndTimesCollectors>());
   // A stall of one column family stalls all: leave room before it comes to that.
   family.max_write_buffer_number = 4;

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "rocks/checked_iterator.h"
+#include "rocks/insert_hints.h"
 #include "rocks/rocks_status.h"
 #include "storage/encoding.h"
 
@@ -349,6 +350,8 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   options.no_slowdown = !may_wait;
+  std::optional<InsertHints::Pause> no_hints;
+  if (batch.HasDeleteRange()) no_hints.emplace();
   const rocksdb::Status written = place_.db->Write(options, &batch);
   if (written.IsIncomplete() && !may_wait) {
     return {Code::kOverloaded,

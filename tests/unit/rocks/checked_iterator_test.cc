@@ -130,6 +130,21 @@ TEST_F(FailedRead, OfATableThatDoesNotOpenIsToldWithItsCause) {
   EXPECT_EQ(Count(0, 40, Depth::kMemory).status().code(), Code::kUnavailable);
 }
 
+using Memtable = FailedRead;
+
+// What rocks/insert_hints.h guards against.
+TEST_F(Memtable, KeepsWhatIsWrittenAroundADeletedRange) {
+  const auto write = [this](int first, int end) {
+    for (int i = first; i < end; ++i) Apply({{storage::Mutation::Kind::kPut, KeyOf(i), "v"}});
+  };
+  write(0, 200);
+  Apply({DeletionOf(50, 150)});  // Too many to be deleted one by one.
+  write(100, 110);
+  EXPECT_EQ(Count(0, 200, Depth::kDisk).value(), 110U);
+  ASSERT_TRUE(data_->Flush().ok());
+  EXPECT_EQ(Count(0, 200, Depth::kDisk).value(), 110U);
+}
+
 using LongRun = FailedRead;
 
 TEST_F(LongRun, OfDeletedEntriesIsLeftWhenNobodyWaits) {
