@@ -60,12 +60,12 @@ def Config(nodes, shards, first_port=7101):
 class Cluster:
     """Nodes on the ports from `first_port` on, by scripts/cluster. `programs` has the nodes' own; loads are always BIN's."""
 
-    def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags="", first_port=7101):
+    def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags="", first_port=7101, pin=False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="ringfort-measure-"))
         self.env = dict(os.environ, RINGFORT_CLUSTER_DIR=str(self.home / "cluster"), RINGFORT_BIN_DIR=str(programs),
                         RINGFORT_NODE_FLAGS=flags, RINGFORT_SEEDS=f"127.0.0.1:{first_port}")
         self.certs = self.home / "cluster/certs"
-        self.secure = secure
+        self.options = [option for option, wanted in (("--secure", secure), ("--pin", pin)) if wanted]
         self.env.pop("RINGFORT_TLS", None)
         if secure:
             self.env["RINGFORT_TLS"] = str(self.certs / "admin")
@@ -84,7 +84,7 @@ class Cluster:
         shutil.rmtree(self.home)
 
     def Start(self):
-        self.Do("up", f"--config={self.config}", *(["--secure"] if self.secure else []))
+        self.Do("up", f"--config={self.config}", *self.options)
 
     def Do(self, *words):
         Output([ROOT / "scripts/cluster", *words], env=self.env)

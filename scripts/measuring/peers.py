@@ -5,6 +5,7 @@ Each is a context that yields a function (kind, outstanding, seconds) -> figures
 
 import contextlib
 import csv
+import itertools
 import os
 import re
 import subprocess
@@ -35,8 +36,8 @@ def Answer(words):
 
 
 @contextlib.contextmanager
-def Redis():
-    """A primary and two replicas. Each SET, or each pipeline of them, is followed by WAIT 1."""
+def Redis(pin=False):
+    """A primary and two replicas. Each SET, or each pipeline of them, is followed by WAIT 1. `pin`: as scripts/cluster does."""
     def Measure(kind, outstanding, seconds):
         connections = min(outstanding, 64)
         pipeline = outstanding // connections
@@ -49,9 +50,10 @@ def Redis():
 
     load = Load("redis_wait.c")
     with contextlib.ExitStack() as stack:
-        for port in (7201, 7202, 7203):
+        for port, cpu in zip((7201, 7202, 7203), itertools.cycle(sorted(os.sched_getaffinity(0)))):
             words = f"redis-server --port {port} --bind 127.0.0.1 --appendonly yes --appendfsync always --repl-diskless-sync-delay 0"
             words += "" if port == 7201 else " --replicaof 127.0.0.1 7201"
+            words += f" --server_cpulist {cpu}" if pin else ""
             stack.enter_context(Running([*words.split(), "--save", ""], cwd=stack.enter_context(tempfile.TemporaryDirectory())))
         Until(lambda: Answer("redis-cli -p 7201 info replication".split()).count("state=online") == 2, "Redis had no replicas")
         Measure("put", 64, 1)  # Replicas acknowledge nothing for up to a second after they are online.

@@ -1,8 +1,13 @@
 // Tasks go straight to the io_context; all timers share one of its timers.
 #include "net/event_loop.h"
 
+#include <pthread.h>
+#include <sched.h>
+
 #include <algorithm>
 #include <future>
+#include <string>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
@@ -38,6 +43,16 @@ void EventLoop::Stop() {
   RF_CHECK(!on_thread()) << "a loop cannot join its own thread";
   context_.stop();
   thread_.join();
+}
+
+Status EventLoop::Pin(std::size_t cpu) {
+  cpu_set_t only;
+  CPU_ZERO(&only);
+  CPU_SET(cpu, &only);
+  const int error = ::pthread_setaffinity_np(thread_.native_handle(), sizeof(only), &only);
+  if (error == 0) return {};
+  return {Code::kIoError, "an event loop cannot run on processor " + std::to_string(cpu) + ": " +
+                              std::system_category().message(error) + " (name another)"};
 }
 
 void EventLoop::Post(env::Task task) {

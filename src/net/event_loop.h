@@ -11,6 +11,7 @@
 #include "env/loop.h"
 #include "net/asio.h"
 #include "net/names.h"
+#include "ringfort/status.h"
 
 namespace ringfort::net {
 
@@ -40,6 +41,10 @@ class EventLoop final : public env::Loop {
   /// Lets the running task end, runs no other, and joins the thread. Again: nothing. Not on the
   /// loop.
   void Stop();
+
+  /// The thread runs on that processor alone from now on; so would a thread that a task starts.
+  /// kIoError where the kernel refuses. Before Stop().
+  Status Pin(std::size_t cpu);
 
   /// Forgets all timers, and what their tasks hold. On the loop.
   void DropTimers();

@@ -100,7 +100,7 @@ class HttpServer {
   /// With their addresses; the oldest first.
   std::vector<std::pair<std::uint64_t, std::weak_ptr<Guest>>> guests_;
   /// The first to go: what is under way on it refers to the others.
-  EventLoop loop_;
+  EventLoop loop_{"http"};
 };
 
 }  // namespace ringfort::net

@@ -31,7 +31,7 @@ class JoiningListener final : private net::RequestHandler, private net::PeerGate
                      std::string_view /*message*/) override {}
   void OnPeerClosed(const net::PeerHello& /*from*/, Admission /*admission*/) override {}
 
-  mutable net::EventLoop loop_;
+  mutable net::EventLoop loop_{"joining"};
   std::unique_ptr<net::Listener> listener_;
 };
 

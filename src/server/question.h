@@ -27,7 +27,7 @@ class Question {
   Result<proto::Response> Ask(const proto::Request& request);
 
  private:
-  net::EventLoop loop_;
+  net::EventLoop loop_{"question"};
   net::ConnectionGroup group_;
   std::shared_ptr<net::Channel> channel_;
 };

@@ -257,6 +257,9 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   for (int i = 0; i < flags_.io_threads; ++i) {
     loops_.push_back(std::make_unique<net::EventLoop>());
   }
+  for (std::size_t i = 0; i < flags_.loop_cpus.size(); ++i) {
+    if (Status pinned = loops_[i]->Pin(flags_.loop_cpus[i]); !pinned.ok()) return pinned;
+  }
   OpenTraces();
   pool_ = std::make_unique<net::BlockingPool>(kPoolThreads, "pool");
   apply_pool_ = std::make_unique<net::BlockingPool>(kApplyThreads, "apply");

@@ -9,13 +9,13 @@
 #include <sstream>
 #include <string_view>
 #include <system_error>
-#include <thread>
 #include <vector>
 
 #include "ring/cluster_config.h"
 #include "ring/node_address.h"
 #include "ringfort/version.h"
 #include "rocks/rocks_store.h"
+#include "server/loop_plan.h"
 
 DEFINE_string(config, "", "the cluster's config file (cluster-configs/*.textproto)");
 DEFINE_uint32(node, 0, "this node's id in the config");
@@ -98,7 +98,12 @@ DEFINE_string(
     reads, "lease",
     "lease: linearizable reads by lease; readindex: each asks a majority (for machines whose "
     "clocks a hypervisor may stop)");
-DEFINE_uint32(io_threads, 0, "event loops, 1 to 64; 0: half of the processors");
+DEFINE_uint32(io_threads, 0,
+              "event loops, 1 to 64; 0: as many as --loop_cpus names, else half of the processors "
+              "that it may use");
+DEFINE_string(loop_cpus, "",
+              "N,...: pins each event loop to a processor, by its number from 0 on; none: the "
+              "kernel chooses. For processors that no other program keeps busy");
 DEFINE_uint32(lease_ms, 200,
               "how long a node promises not to elect another, in milliseconds, 20 to 10000. What a "
               "cluster was created with is the longest allowed");
@@ -182,6 +187,7 @@ const std::vector<const char*>& OwnFlags() {
                                               "durability",
                                               "reads",
                                               "io_threads",
+                                              "loop_cpus",
                                               "lease_ms",
                                               "heartbeat_ms",
                                               "election_timeout_ms",
@@ -387,7 +393,7 @@ Status CheckRanges() {
     std::uint64_t value, low, high;
   };
   for (const Range& range : {
-           Range{"io_threads", FLAGS_io_threads, 0, 64},
+           Range{"io_threads", FLAGS_io_threads, 0, kLoopsMax},
            Range{"lease_ms", FLAGS_lease_ms, 20, 10'000},
            Range{"heartbeat_ms", FLAGS_heartbeat_ms, 1, FLAGS_lease_ms / 3},
            Range{"election_timeout_ms", FLAGS_election_timeout_ms, 3ULL * FLAGS_lease_ms, 60'000},
@@ -462,6 +468,8 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   if (!via.ok()) return via.status();
   const auto memory = ShareMemory();
   if (!memory.ok()) return memory.status();
+  const auto loops = PlanLoops(FLAGS_io_threads, SplitList(FLAGS_loop_cpus), AllowedCpus());
+  if (!loops.ok()) return loops.status();
   ServerFlags flags;
   if (FLAGS_durability == "relaxed") {
     flags.durability = wal::Durability::kRelaxed;
@@ -516,9 +524,8 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   flags.start_empty = FLAGS_start_empty;
   while (flags.data_dir.size() > 1 && flags.data_dir.back() == '/') flags.data_dir.pop_back();
   flags.lease_reads = FLAGS_reads == "lease";
-  flags.io_threads = FLAGS_io_threads != 0
-                         ? static_cast<int>(FLAGS_io_threads)
-                         : std::max(1, static_cast<int>(std::thread::hardware_concurrency()) / 2);
+  flags.io_threads = static_cast<int>(loops->count);
+  flags.loop_cpus = loops->cpus;
   flags.lease = std::chrono::milliseconds(FLAGS_lease_ms);
   flags.heartbeat_interval = std::chrono::milliseconds(FLAGS_heartbeat_ms);
   flags.election_timeout = std::chrono::milliseconds(FLAGS_election_timeout_ms);

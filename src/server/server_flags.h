@@ -65,6 +65,8 @@ struct ServerFlags {
   wal::Durability durability = wal::Durability::kSynced;
   bool lease_reads = true;
   int io_threads = 1;
+  /// The processor of each event loop; empty: the kernel chooses.
+  std::vector<std::size_t> loop_cpus;
   std::chrono::milliseconds lease{200};
   std::chrono::milliseconds heartbeat_interval{50};
   std::chrono::milliseconds election_timeout{600};

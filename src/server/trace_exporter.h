@@ -74,7 +74,7 @@ class TraceExporter {
   std::mutex mutex_;
   std::vector<Span> waiting_;  // With mutex_.
   /// The first to go.
-  net::EventLoop loop_;
+  net::EventLoop loop_{"traces"};
 };
 
 }  // namespace ringfort::server

@@ -71,6 +71,7 @@ TEST_F(BadInput, WrongWords) {
   ExpectRefused(WordsWith("--durability=none"), 2, "--durability=none");
   ExpectRefused(WordsWith("--peer_via=2"), 2, "does not begin with a node's id and =");
   ExpectRefused(WordsWith("--peer_via=2=host"), 2, "'host' has no port");
+  ExpectRefused(WordsWith("--loop_cpus=4096"), 2, "'4096' is no processor");
   ExpectRefused(WordsWith("--lease_ms=1"), 2, "--lease_ms=1: out of range");
   ExpectRefused(WordsWith("--background_mb_per_s=0"), 2, "--background_mb_per_s=0: out of range");
   const auto join = [](const std::string& listen, const std::string& more = "--weight=1") {

@@ -68,6 +68,24 @@ class ClusterTest(unittest.TestCase):
         self.Expect(0, "down", "--wipe")
         self.assertFalse((self.home / "certs").exists())
 
+    def testPinnedLoops(self):
+        allowed = sorted(os.sched_getaffinity(0))
+        self.Expect(0, "up", f"--config={self.config}", "--pin")
+        self.Expect(0, "restart", "2")  # The cluster remembers it.
+        pinned = []
+        for node in (1, 2, 3):
+            pid = (self.home / f"node-{node}.pid").read_text().strip()
+            for thread in sorted(pathlib.Path(f"/proc/{pid}/task").iterdir(), key=lambda path: int(path.name)):
+                cpus = sorted(os.sched_getaffinity(int(thread.name)))
+                if (thread / "comm").read_text() == "loop\n":
+                    self.assertEqual(len(cpus), 1)
+                    pinned += cpus
+                else:
+                    self.assertEqual(cpus, allowed)
+        self.assertEqual(len(set(pinned)), min(len(pinned), len(allowed)), "they share as little as they can")
+        self.Expect(0, "down", "--wipe")
+        self.assertFalse(self.home.exists())
+
     def testALife(self):
         self.Expect(0, "up", f"--config={self.config}", says="all 8 shards have a primary")
         self.assertEqual(self.States(), {"1": "running", "2": "running", "3": "running"})

@@ -1,0 +1,31 @@
+// How many event loops a node has, and on which processors (decision 0042).
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "ringfort/status.h"
+
+namespace ringfort::server {
+
+inline constexpr std::size_t kLoopsMax = 64;
+
+struct LoopPlan {
+  /// 1 to kLoopsMax.
+  std::size_t count = 1;
+  /// One for each loop; empty: the kernel chooses.
+  std::vector<std::size_t> cpus;
+};
+
+/// The processors on which the calling thread may run, by `taskset` and by its control group; all
+/// where the kernel does not say. At most the first 1,024.
+std::set<std::size_t> AllowedCpus();
+
+/// Of --io_threads, at most kLoopsMax, and the items of --loop_cpus. kInvalidArgument where an item
+/// is none of `allowed`, or the two do not agree. Pure.
+Result<LoopPlan> PlanLoops(std::size_t io_threads, const std::vector<std::string>& loop_cpus,
+                           const std::set<std::size_t>& allowed);
+
+}  // namespace ringfort::server
