@@ -75,12 +75,13 @@ class [[nodiscard]] RINGFORT_EXPORT Status {
  public:
   /// Ok.
   Status() = default;
-  Status(Code code, std::string message, Effect effect = Effect::kNotApplied)
+  /// (`cold` has the compiler lay ways that lead to an error aside.)
+  [[gnu::cold]] Status(Code code, std::string message, Effect effect = Effect::kNotApplied)
       : code_(code), effect_(effect), message_(std::move(message)) {}
 
   static Status Ok() { return {}; }
 
-  [[nodiscard]] bool ok() const { return code_ == Code::kOk; }
+  [[nodiscard]] bool ok() const { return __builtin_expect(code_ == Code::kOk, 1); }
   [[nodiscard]] Code code() const { return code_; }
   /// One line: cause and next step. Never holds a user's value.
   [[nodiscard]] const std::string& message() const { return message_; }
@@ -127,7 +128,7 @@ class [[nodiscard]] Result {
     if (std::get<Status>(state_).ok()) internal::AbortWithoutValue(std::get<1>(state_));
   }
 
-  [[nodiscard]] bool ok() const { return state_.index() == 0; }
+  [[nodiscard]] bool ok() const { return __builtin_expect(state_.index() == 0, 1); }
   /// Ok when there is a value.
   [[nodiscard]] Status status() const { return ok() ? Status() : std::get<1>(state_); }
 

@@ -93,7 +93,7 @@ class ClientSession final : public Connection::Handler,
   bool Promote(MonotonicTime now);
   void TakeRequest(const wire::Frame& frame, MonotonicTime now);
   /// False: it is none.
-  bool TakePointGet(const wire::Frame& frame);
+  bool TakePoint(const wire::Frame& frame);
   /// What was taken goes to the node.
   void HandOver();
   [[nodiscard]] Caller caller() { return {shared_from_this(), caller_left_, address_, who_}; }
@@ -142,7 +142,7 @@ class ClientSession final : public Connection::Handler,
       std::make_shared<std::atomic<bool>>(false);
   /// Of the loop's thread; kept for its memory.
   std::vector<IncomingRequest> batch_;
-  wire::PointGets gets_;
+  wire::PointRequests points_;
 
   std::mutex mutex_;
   // With mutex_.
@@ -199,11 +199,11 @@ bool ClientSession::TakeWaiting() {
 }
 
 void ClientSession::HandOver() {
-  if (batch_.empty() && gets_.empty()) return;
-  shared_->counters.requests.fetch_add(batch_.size() + gets_.size(), std::memory_order_relaxed);
+  if (batch_.empty() && points_.empty()) return;
+  shared_->counters.requests.fetch_add(batch_.size() + points_.size(), std::memory_order_relaxed);
   if (!batch_.empty()) shared_->hooks.requests->OnRequests(batch_);
   batch_.clear();
-  if (!gets_.empty()) shared_->hooks.requests->OnPointGets({caller(), std::exchange(gets_, {})});
+  if (!points_.empty()) shared_->hooks.requests->OnPoints({caller(), std::exchange(points_, {})});
   connection_->Flush();  // Most gets are answered by now.
 }
 
@@ -282,32 +282,28 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
                     limited.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait)));
     }
   }
-  if (!has_operators_place_ && TakePointGet(frame)) return;
+  if (!has_operators_place_ && TakePoint(frame)) return;
   if (!wire::HasFewParts(frame.payload)) {
     Count(&shared_->counters.requests_unreadable);
     Refuse(frame.request_id,
            {Code::kTooLarge, "the request has too many keys or operations; send fewer at once"});
     return;
   }
-  IncomingRequest& incoming = batch_.emplace_back();
-  if (!incoming.request.ParseFromArray(frame.payload.data(),
-                                       static_cast<int>(frame.payload.size()))) {
-    batch_.pop_back();
+  proto::Request request;
+  if (!request.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
     Count(&shared_->counters.requests_unreadable);
     // The frame was whole, so the stream is sound: only this request is answered with an error.
     Refuse(frame.request_id, {Code::kInvalidArgument,
                               "the request cannot be read; use a client of the cluster's release"});
     return;
   }
-  if (has_operators_place_ && !IsForOperators(incoming.request) && !Promote(now)) {
-    batch_.pop_back();
+  if (has_operators_place_ && !IsForOperators(request) && !Promote(now)) {
     Count(&shared_->counters.closed_too_many);
     Refuse(frame.request_id, NoPlace());
     return;
   }
-  const bool is_scan = has_limits_ && incoming.request.has_scan();
+  const bool is_scan = has_limits_ && request.has_scan();
   if (is_scan && !allowance_->BeginScan()) {
-    batch_.pop_back();
     Count(&shared_->counters.requests_limited);
     Status limited(Code::kOverloaded,
                    "this client has as many scans under way as it may (wait until one has ended)");
@@ -315,19 +311,18 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
   }
   const std::optional<std::uint64_t> ticket = Enter(frame, is_scan);
   if (!ticket) {
-    batch_.pop_back();
     if (is_scan) allowance_->EndScan();
     return OnPassedOver(frame.request_id);
   }
-  incoming.request_id = *ticket;
-  static_cast<Caller&>(incoming) = caller();
+  if (request.has_write() && points_.has_put()) HandOver();  // So that writes keep their order.
+  batch_.push_back({caller(), *ticket, std::move(request)});
 }
 
-bool ClientSession::TakePointGet(const wire::Frame& frame) {
-  const std::optional<wire::PointGet> get = wire::DecodePointGet(frame.payload);
-  if (!get) return false;
+bool ClientSession::TakePoint(const wire::Frame& frame) {
+  const std::optional<wire::PointRequest> point = wire::DecodePointRequest(frame.payload);
+  if (!point) return false;
   if (const std::optional<std::uint64_t> ticket = Enter(frame, /*is_scan=*/false)) {
-    gets_.Add(*ticket, *get);
+    points_.Add(*ticket, *point);
   } else {
     OnPassedOver(frame.request_id);
   }

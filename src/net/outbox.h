@@ -10,7 +10,7 @@
 #include "base/byte_budget.h"
 #include "base/byte_rope.h"
 #include "wire/frame.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 namespace ringfort::net {
 

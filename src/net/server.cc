@@ -18,9 +18,9 @@ constexpr Duration kPlacePause = std::chrono::milliseconds(10);
 
 }  // namespace
 
-void RequestHandler::OnPointGets(IncomingPointGets batch) {
+void RequestHandler::OnPoints(IncomingPointRequests batch) {
   std::vector<IncomingRequest> requests;
-  for (std::size_t i = 0; i < batch.gets.size(); ++i) requests.push_back(batch.Unpack(i));
+  for (std::size_t i = 0; i < batch.points.size(); ++i) requests.push_back(batch.Unpack(i));
   OnRequests(requests);
 }
 

@@ -26,7 +26,7 @@
 #include "net/places.h"
 #include "net/trust.h"
 #include "ringfort/client.pb.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 namespace ringfort::net {
 
@@ -60,11 +60,11 @@ struct IncomingRequest : Caller {
 };
 
 /// Their ids are as IncomingRequest::request_id.
-struct IncomingPointGets : Caller {
-  wire::PointGets gets;
+struct IncomingPointRequests : Caller {
+  wire::PointRequests points;
 
   [[nodiscard]] IncomingRequest Unpack(std::size_t i) const {
-    return {*this, gets.IdOf(i), wire::RequestOf(gets[i])};
+    return {*this, points.IdOf(i), wire::RequestOf(points[i])};
   }
 };
 
@@ -75,8 +75,9 @@ class RequestHandler {
   /// of the connection, so on several threads at a time. Must not block. Each request is to be
   /// answered.
   virtual void OnRequests(std::span<IncomingRequest> batch) = 0;
-  /// The same for its point gets, after the others. Unless it is overridden, they go to OnRequests.
-  virtual void OnPointGets(IncomingPointGets batch);
+  /// The same for its point requests. Writes of both kinds come in the order in which they were
+  /// sent. Unless it is overridden, they go to OnRequests.
+  virtual void OnPoints(IncomingPointRequests batch);
 };
 
 /// What decides over incoming peers and takes what they say: PeerLinks. All but control_loop() is

@@ -11,7 +11,7 @@
 #include "base/time.h"
 #include "replica/request.h"
 #include "ringfort/client.pb.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 namespace ringfort::node {
 
@@ -28,18 +28,20 @@ struct Incoming {
   std::shared_ptr<replica::RequestTrace> trace = nullptr;
 };
 
-/// Point gets of one connection that came together (decision 0039). Each is answered or unpacked,
-/// once. Thread-safe.
-class IncomingGets {
+/// Point requests of one connection that came together (decision 0039). Each is answered, gives its
+/// reply or is unpacked, once. Thread-safe.
+class IncomingPoints {
  public:
-  virtual ~IncomingGets() = default;
-  [[nodiscard]] virtual const wire::PointGets& gets() const = 0;
+  virtual ~IncomingPoints() = default;
+  [[nodiscard]] virtual const wire::PointRequests& points() const = 0;
   /// As in Incoming.
   [[nodiscard]] virtual const auth::Identity* who() const { return nullptr; }
   [[nodiscard]] virtual bool has_left() const { return false; }
 
-  /// The value is good inside the call.
+  /// Of a get. The value is good inside the call.
   virtual void Answer(std::size_t i, const wire::GotEntry& got) = 0;
+  /// Of a put: as Incoming::reply. It may outlive this.
+  [[nodiscard]] virtual replica::Reply TakeReply(std::size_t i) = 0;
   /// As a request like any other.
   [[nodiscard]] virtual Incoming Unpack(std::size_t i) = 0;
   /// The same if it is drawn for a trace; else none. Asked first, for each.

@@ -95,7 +95,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   void NoteToken(const std::string& what) { tokens_.Note(what, Now()); }
   /// Client requests, in a batch as they came. Any thread.
   void Handle(std::vector<Incoming> batch);
-  void HandleGets(const std::shared_ptr<IncomingGets>& batch);
+  void HandlePoints(const std::shared_ptr<IncomingPoints>& batch);
 
   // env::TransportEvents
   void OnConnected(const env::PeerIdentity& peer, bool has_record) override;
@@ -164,8 +164,8 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   /// On the control loop.
   void HandleOperator(Incoming* asked);
   /// On the loop of their shards.
-  void AnswerGets(ShardLoop* loop, IncomingGets* batch, const std::vector<std::size_t>& places,
-                  MonotonicTime arrived);
+  void SubmitPoints(ShardLoop* loop, IncomingPoints* batch, const std::vector<std::size_t>& places,
+                    MonotonicTime arrived);
   /// The same loop.
   void Submit(ShardLoop* loop, replica::Request request, MonotonicTime now);
 

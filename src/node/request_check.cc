@@ -73,19 +73,27 @@ Status CheckRange(const proto::Operation& operation, FeatureLevel level) {
   return {Code::kInvalidArgument, "a range has no version (check one of its entries instead)"};
 }
 
-Status CheckWrite(const proto::Write& write, ShardId shard, std::uint32_t shards,
-                  FeatureLevel level) {
-  const bool is_loose = write.session() == 0 && write.sequence() == 0;
-  if ((is_loose || write.return_previous()) && level < features::kLooseWrites) {
+Status CheckSession(SessionId session, Sequence sequence, bool returns_previous,
+                    FeatureLevel level) {
+  const bool is_loose = session == SessionId() && sequence == Sequence();
+  if ((is_loose || returns_previous) && level < features::kLooseWrites) {
     return {
         Code::kUnsupported,
         "writes that happen at least once, or return what was there, need the cluster's upgrade "
         "to be finished (ringfortctl upgrade finalize)"};
   }
-  if (!is_loose && (write.session() == 0 || write.sequence() == 0)) {
+  if (!is_loose && (session == SessionId() || sequence == Sequence())) {
     return Status(Code::kInvalidArgument,
                   "a write carries no session or sequence (open a session first)");
   }
+  return Status::Ok();
+}
+
+Status CheckWrite(const proto::Write& write, ShardId shard, std::uint32_t shards,
+                  FeatureLevel level) {
+  Status session = CheckSession(SessionId(write.session()), Sequence(write.sequence()),
+                                write.return_previous(), level);
+  if (!session.ok()) return session;
   const auto operations = static_cast<std::size_t>(write.operations_size());
   if (operations == 0) return Status(Code::kInvalidArgument, "a write has no operation");
   if (operations > limits::kBatchOperationsMax) {
@@ -191,8 +199,10 @@ Status CheckShardRequest(const proto::Request& request, std::uint32_t shards, Fe
   }
 }
 
-bool IsValid(const wire::PointGet& get, std::uint32_t shards) {
-  return CheckKey(get.shard_key, get.sort_key, get.shard, shards).ok();
+bool IsValid(const wire::PointRequest& point, std::uint32_t shards, FeatureLevel level) {
+  if (!CheckKey(point.shard_key, point.sort_key, point.shard, shards).ok()) return false;
+  const auto& put = point.put;
+  return !put || CheckSession(put->session, put->sequence, /*returns_previous=*/false, level).ok();
 }
 
 }  // namespace ringfort::node

@@ -6,7 +6,7 @@
 #include "base/ids.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 namespace ringfort::node {
 
@@ -15,6 +15,6 @@ namespace ringfort::node {
 /// kInvalidArgument or kUnsupported. Pure.
 Status CheckShardRequest(const proto::Request& request, std::uint32_t shards, FeatureLevel level);
 /// Whether that is ok for this request. `shards` is above 0.
-bool IsValid(const wire::PointGet& get, std::uint32_t shards);
+bool IsValid(const wire::PointRequest& point, std::uint32_t shards, FeatureLevel level);
 
 }  // namespace ringfort::node

@@ -10,28 +10,23 @@ namespace {
 
 using auth::Right;
 
-Status CheckWrite(const auth::Access& access, const auth::Identity& who,
-                  const proto::Write& write) {
-  for (const proto::Operation& operation : write.operations()) {
-    const Status status = auth::CheckData(access, who, Right::kWrite, operation.key().shard_key());
-    if (!status.ok()) return status;
-  }
-  return auth::Check(access, who, Right::kWrite);
-}
-
 std::string_view ShardKeyOf(const proto::Key& key) {
   return key.shard_key();
 }
-std::string_view ShardKeyOf(const wire::PointGet& get) {
-  return get.shard_key;
+std::string_view ShardKeyOf(const proto::Operation& operation) {
+  return operation.key().shard_key();
+}
+std::string_view ShardKeyOf(const wire::PointRequest& point) {
+  return point.shard_key;
 }
 
-Status CheckGet(const auth::Access& access, const auth::Identity& who, const auto& keys) {
+Status CheckKeys(const auth::Access& access, const auth::Identity& who, Right right,
+                 const auto& keys) {
   for (const auto& key : keys) {
-    const Status status = auth::CheckData(access, who, Right::kRead, ShardKeyOf(key));
+    const Status status = auth::CheckData(access, who, right, ShardKeyOf(key));
     if (!status.ok()) return status;
   }
-  return auth::Check(access, who, Right::kRead);
+  return auth::Check(access, who, right);
 }
 
 /// What holds for every request.
@@ -59,8 +54,9 @@ Status CheckRights(const auth::Access& access, const auth::Identity& who,
     case proto::Request::kGetMap: return auth::Check(access, who, Right::kFind);
     case proto::Request::kOpenSession:
     case proto::Request::kKeepSession: return auth::Check(access, who, Right::kWrite);
-    case proto::Request::kGet: return CheckGet(access, who, request.get().keys());
-    case proto::Request::kWrite: return CheckWrite(access, who, request.write());
+    case proto::Request::kGet: return CheckKeys(access, who, Right::kRead, request.get().keys());
+    case proto::Request::kWrite:
+      return CheckKeys(access, who, Right::kWrite, request.write().operations());
     case proto::Request::kScan: {
       // All keys of a shard are there for who may use every key.
       const proto::Scan& scan = request.scan();
@@ -74,9 +70,10 @@ Status CheckRights(const auth::Access& access, const auth::Identity& who,
   }
 }
 
-bool IsAllowed(const auth::Access& access, const auth::Identity& who, const wire::PointGet& get,
-               std::chrono::system_clock::time_point now) {
-  return CheckCaller(who, now).ok() && CheckGet(access, who, std::array{get}).ok();
+bool IsAllowed(const auth::Access& access, const auth::Identity& who,
+               const wire::PointRequest& point, std::chrono::system_clock::time_point now) {
+  const Right right = point.put ? Right::kWrite : Right::kRead;
+  return CheckCaller(who, now).ok() && CheckKeys(access, who, right, std::array{point}).ok();
 }
 
 Status CheckGrantsAreFresh(const auth::Identity* who, MonotonicTime meta_heard_at,

@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 namespace ringfort::node {
 
@@ -17,8 +17,8 @@ namespace ringfort::node {
 Status CheckRights(const auth::Access& access, const auth::Identity& who,
                    const proto::Request& request, std::chrono::system_clock::time_point now);
 /// Whether that is ok for this request.
-bool IsAllowed(const auth::Access& access, const auth::Identity& who, const wire::PointGet& get,
-               std::chrono::system_clock::time_point now);
+bool IsAllowed(const auth::Access& access, const auth::Identity& who,
+               const wire::PointRequest& point, std::chrono::system_clock::time_point now);
 
 /// For what changes the cluster without the meta group. kUnavailable where that was last heard more
 /// than 10 s ago: `who` may have lost his right since. `who` is null where nobody is asked.

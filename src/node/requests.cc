@@ -47,16 +47,17 @@ replica::Request ForShard(Incoming&& incoming, MonotonicTime arrived) {
           .trace = std::move(incoming.trace)};
 }
 
-/// One get of a batch, as its replica sees it.
-class OneOfBatch final : public replica::PointGetCaller {
+/// One request of a batch, as its replica sees it.
+class OneOfBatch final : public replica::PointCaller {
  public:
-  OneOfBatch(IncomingGets* batch, std::size_t place, MonotonicTime arrived)
+  OneOfBatch(IncomingPoints* batch, std::size_t place, MonotonicTime arrived)
       : batch_(batch), place_(place), arrived_(arrived) {}
   void Answer(const wire::GotEntry& got) override { batch_->Answer(place_, got); }
+  replica::Reply TakeReply() override { return batch_->TakeReply(place_); }
   replica::Request Unpack() override { return ForShard(batch_->Unpack(place_), arrived_); }
 
  private:
-  IncomingGets* const batch_;
+  IncomingPoints* const batch_;
   const std::size_t place_;
   const MonotonicTime arrived_;
 };
@@ -138,57 +139,61 @@ void Node::Submit(ShardLoop* loop, replica::Request request, MonotonicTime now) 
   request.reply(std::move(response));
 }
 
-// It refuses nothing: a get with which anything is wrong goes the way of all requests.
-void Node::HandleGets(const std::shared_ptr<IncomingGets>& batch) {
+// It refuses nothing: one with which anything is wrong goes the way of all requests.
+void Node::HandlePoints(const std::shared_ptr<IncomingPoints>& batch) {
   const MonotonicTime now = Now();
   const bool serving = serving_.load(std::memory_order_acquire);
   const LoopSet& loops = replicas_.loops();
-  const wire::PointGets& gets = batch->gets();
+  const wire::PointRequests& points = batch->points();
   const auth::Identity* const who = batch->who();
   const MapHolder::Map known = who == nullptr ? nullptr : map();
   const auto time_of_day =
       who == nullptr ? std::chrono::system_clock::time_point() : services_.wall->Now();
   std::vector<std::vector<std::size_t>> by_loop(serving ? loops.size() : 0);
   std::vector<Incoming> others;
-  for (std::size_t i = 0; i < gets.size(); ++i) {
-    if (std::optional<Incoming> traced = batch->UnpackIfTraced(i)) {
-      others.push_back(*std::move(traced));
+  bool others_have_put = false;  // Then later puts go there, too: writes keep their order.
+  for (std::size_t i = 0; i < points.size(); ++i) {
+    const wire::PointRequest point = points[i];
+    std::optional<Incoming> traced = batch->UnpackIfTraced(i);
+    if (traced || !serving || (point.put && others_have_put) ||
+        !IsValid(point, loops.shards(), map_.level()) ||
+        (who != nullptr && !IsAllowed(AccessOf(known), *who, point, time_of_day))) {
+      others.push_back(traced ? *std::move(traced) : batch->Unpack(i));
+      others_have_put = others_have_put || point.put.has_value();
       continue;
     }
-    const wire::PointGet get = gets[i];
-    if (!serving || !IsValid(get, loops.shards()) ||
-        (who != nullptr && !IsAllowed(AccessOf(known), *who, get, time_of_day))) {
-      others.push_back(batch->Unpack(i));
-      continue;
-    }
-    std::vector<std::size_t>& places = by_loop[loops.IndexOf(get.shard)];
-    if (places.empty()) places.reserve(gets.size() / loops.size());
+    std::vector<std::size_t>& places = by_loop[loops.IndexOf(point.shard)];
+    if (places.empty()) places.reserve(points.size() / loops.size());
     places.push_back(i);
   }
-  if (!others.empty()) Handle(std::move(others));
   for (std::size_t i = 0; i < by_loop.size(); ++i) {
     if (by_loop[i].empty()) continue;
     loops.at(i).loop()->Dispatch([this, loop = &loops.at(i), batch, places = std::move(by_loop[i]),
-                                  now] { AnswerGets(loop, batch.get(), places, now); });
+                                  now] { SubmitPoints(loop, batch.get(), places, now); });
   }
+  if (!others.empty()) Handle(std::move(others));
 }
 
-void Node::AnswerGets(ShardLoop* loop, IncomingGets* batch, const std::vector<std::size_t>& places,
-                      MonotonicTime arrived) {
+void Node::SubmitPoints(ShardLoop* loop, IncomingPoints* batch,
+                        const std::vector<std::size_t>& places, MonotonicTime arrived) {
   const MonotonicTime taken_at = loop->Now();
   const replica::ReadTimes times{.arrived = arrived, .began = taken_at, .ended = taken_at};
   MonotonicTime now = taken_at;
   for (const std::size_t place : places) {
-    const wire::PointGet get = batch->gets()[place];
+    const wire::PointRequest point = batch->points()[place];
+    const MonotonicTime deadline = DeadlineOf(point.timeout_ms, arrived);
     OneOfBatch caller(batch, place, arrived);
-    replica::Replica* const replica = loop->Find(get.shard);
-    if (replica == nullptr || taken_at >= DeadlineOf(get.timeout_ms, arrived) ||
-        batch->has_left()) {
+    replica::Replica* const replica = loop->Find(point.shard);
+    if (replica == nullptr || taken_at >= deadline || batch->has_left()) {
       Submit(loop, caller.Unpack(), taken_at);
       now = loop->Now();
       continue;
     }
-    replica->Get(get, times, &caller);
+    if (point.put) {
+      replica->Put(point, {.arrived = arrived, .proposed = now}, deadline, &caller);
+    } else {
+      replica->Get(point, times, &caller);
+    }
     const MonotonicTime began = std::exchange(now, loop->Now());
     replica->NoteBusy(began, now);
   }

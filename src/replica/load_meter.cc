@@ -34,18 +34,18 @@ void LoadMeter::CountRead(const proto::Request& read) {
   if (!scan.whole_shard()) hot_keys_.Count(scan.shard_key());
 }
 
-void LoadMeter::CountRead(const wire::PointGet& get) {
+void LoadMeter::CountRead(const wire::PointRequest& get) {
   ++totals_[kReads];
   totals_[kBytesIn] += get.shard_key.size() + get.sort_key.size();
   hot_keys_.Count(get.shard_key);
 }
 
-void LoadMeter::CountWrite(const proto::Write& write) {
+void LoadMeter::CountWrite(const wire::Write& write) {
   ++totals_[kWrites];
-  for (const proto::Operation& operation : write.operations()) {
-    totals_[kBytesIn] += BytesOf(operation.key()) + operation.value().size();
+  for (const wire::Operation& one : write.operations) {
+    totals_[kBytesIn] += one.shard_key.size() + one.sort_key.size() + one.value.size();
   }
-  if (write.operations_size() > 0) hot_keys_.Count(write.operations(0).key().shard_key());
+  if (!write.operations.empty()) hot_keys_.Count(write.operations.front().shard_key);
 }
 
 std::size_t LoadMeter::CountAnswer(const proto::Response& answer) {

@@ -10,7 +10,7 @@
 #include "base/time.h"
 #include "replica/hot_keys.h"
 #include "ringfort/client.pb.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 namespace ringfort::replica {
 
@@ -31,9 +31,9 @@ class LoadMeter {
 
   /// A Get or Scan that is answered from the data here.
   void CountRead(const proto::Request& read);
-  void CountRead(const wire::PointGet& get);
+  void CountRead(const wire::PointRequest& get);
   /// A write that goes into the log here.
-  void CountWrite(const proto::Write& write);
+  void CountWrite(const wire::Write& write);
   /// The answer to a read. Returns its size in bytes.
   std::size_t CountAnswer(const proto::Response& answer);
   std::size_t CountAnswer(const wire::GotEntry& got);

@@ -8,7 +8,7 @@
 #include "ringfort/status.h"
 #include "storage/encoding.h"
 #include "storage/shard_store.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 namespace ringfort::replica {
 

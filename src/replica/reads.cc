@@ -61,7 +61,7 @@ bool Replica::TryGet(Request* get, MonotonicTime now) {
   return true;
 }
 
-void Replica::Get(const wire::PointGet& get, const ReadTimes& times, PointGetCaller* caller) {
+void Replica::Get(const wire::PointRequest& get, const ReadTimes& times, PointCaller* caller) {
   const MonotonicTime now = times.began;
   if (!MayReadAtOnce(now) || !raft_.MayVote()) return Submit(caller->Unpack());
   load_.CountRead(get);

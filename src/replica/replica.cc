@@ -336,7 +336,7 @@ void Replica::PublishRole(MonotonicTime now) {
   host_->OnLeads(shard_, leads_);
 }
 
-void Replica::CarryOut(raft::Ready ready, MonotonicTime now, Effects* effects) {
+void Replica::CarryOut(raft::Ready&& ready, MonotonicTime now, Effects* effects) {
   const bool stores = ready.stores();
   const LogIndex last = ready.entries.empty() ? LogIndex() : ready.entries.back().index;
   Send(std::move(ready.messages), effects);
@@ -392,7 +392,7 @@ void Replica::Fetch(const raft::Fetch& fetch) {
       Pool::kApplies);
 }
 
-void Replica::Send(std::vector<raft::Message> messages, Effects* effects) const {
+void Replica::Send(std::vector<raft::Message>&& messages, Effects* effects) const {
   for (raft::Message& message : messages) {
     const NodeId to = NodeOf(message.to);
     if (to != NodeId()) effects->messages.push_back({to, shard_, std::move(message)});

@@ -93,7 +93,12 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool TryGet(Request* get, MonotonicTime now);
   /// Answers a get that is within the limits from memory, under the lease; else takes it as a
   /// request. `times.began` is as `now` above. Who has the loop accounts for it by NoteBusy.
-  void Get(const wire::PointGet& get, const ReadTimes& times, PointGetCaller* caller);
+  void Get(const wire::PointRequest& get, const ReadTimes& times, PointCaller* caller);
+  /// Proposes a put that is within the limits, unless it has to wait or is to be refused: then it
+  /// is taken as a request. `times.proposed` is now. It is accounted for as a get is. Not from
+  /// inside a reply: a turn may be about to propose at the same index.
+  void Put(const wire::PointRequest& point, const WriteTimes& times, MonotonicTime deadline,
+           PointCaller* caller);
   void NoteBusy(MonotonicTime begin, MonotonicTime end) { load_.SpentOnLoop(end - begin, end); }
   void Receive(const env::PeerIdentity& from, const raft::Message& message, MonotonicTime now);
   /// The messages that have waited for it go to `effects`; mostly no turn is needed then.
@@ -207,9 +212,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // replica.cc: the turn.
   void PublishFollows();
   void PublishRole(MonotonicTime now);
-  void CarryOut(raft::Ready ready, MonotonicTime now, Effects* effects);
+  void CarryOut(raft::Ready&& ready, MonotonicTime now, Effects* effects);
   void Fetch(const raft::Fetch& fetch);
-  void Send(std::vector<raft::Message> messages, Effects* effects) const;
+  void Send(std::vector<raft::Message>&& messages, Effects* effects) const;
   /// The term in which the core leads; leads_ follows with the next turn.
   [[nodiscard]] std::optional<Term> LedTerm() const;
   /// Of an event that has changed nothing but the core: whether a turn would do anything.
@@ -305,6 +310,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // writes.cc
   void SubmitWrite(Request write);
+  /// Whether a put has nothing to wait for, and nothing speaks against it.
+  [[nodiscard]] bool MayPutAtOnce() const;
   void ProposeWrites(MonotonicTime now);
   /// Of traced writes: which followers have them now.
   void NoteFollowers(MonotonicTime now);
@@ -406,6 +413,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // Requests of clients.
   WriteQueue writes_;
+  /// Of the puts that were proposed since the last turn: they count for the next.
+  std::size_t pass_bytes_ = 0;
   ReadQueue reads_;
   std::size_t reads_in_pool_ = 0;
   /// How many bytes of answers to reads were made on the loop at that moment.

@@ -16,7 +16,7 @@
 #include "replica/request_times.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 #include "wire/status_codec.h"
 
 namespace ringfort::replica {
@@ -57,13 +57,15 @@ struct Request {
   }
 };
 
-/// Who has asked for a point get. Exactly one of the two is called.
-class PointGetCaller {
+/// Who has sent a point request. Exactly one of the three is called.
+class PointCaller {
  public:
-  virtual ~PointGetCaller() = default;
-  /// The value is good inside the call, which must not use the replica.
+  virtual ~PointCaller() = default;
+  /// Of a get. The value is good inside the call, which must not use the replica.
   virtual void Answer(const wire::GotEntry& got) = 0;
-  /// It cannot be answered at once, and becomes a request like any other.
+  /// Of a put that is proposed: as Request::reply.
+  [[nodiscard]] virtual Reply TakeReply() = 0;
+  /// It cannot be served at once, and becomes a request like any other.
   [[nodiscard]] virtual Request Unpack() = 0;
 };
 

@@ -5,16 +5,23 @@
 
 namespace ringfort::replica {
 
-bool WriteQueue::Add(Request write) {
+std::optional<std::size_t> WriteQueue::TakeRoom(std::size_t size_bytes) {
   // Beside its bytes each has an object for itself, its reply and its entry: a flood of tiny ones
   // must not pass for nothing.
   constexpr std::size_t kOverheadBytes = 512;
-  write.bytes = kOverheadBytes + write.body.ByteSizeLong();
-  if (bytes_ + write.bytes > bytes_max_) {
+  const std::size_t bytes = kOverheadBytes + size_bytes;
+  if (bytes_ + bytes > bytes_max_) return std::nullopt;
+  bytes_ += bytes;
+  return bytes;
+}
+
+bool WriteQueue::Add(Request write) {
+  const std::optional<std::size_t> bytes = TakeRoom(write.body.ByteSizeLong());
+  if (!bytes) {
     write.reply(OverloadedResponse("too many bytes of writes wait for this shard (slow down)"));
     return false;
   }
-  bytes_ += write.bytes;
+  write.bytes = *bytes;
   unproposed_.push_back(std::move(write));
   return true;
 }

@@ -41,6 +41,9 @@ class WriteQueue {
 
   /// Refuses it with kOverloaded where too many bytes wait, and returns false.
   bool Add(Request write);
+  /// For a write of that size that waits for no turn, and comes by OnProposed: its
+  /// PendingWrite::bytes. None: too many bytes wait.
+  [[nodiscard]] std::optional<std::size_t> TakeRoom(std::size_t size_bytes);
   /// Those that wait for a turn. Each is to come back by PutBack, Refuse or OnProposed.
   [[nodiscard]] std::vector<Request> TakeUnproposed();
   void PutBack(Request write) { unproposed_.push_back(std::move(write)); }

@@ -58,12 +58,25 @@ std::vector<proto::Condition> ConditionsOf(const proto::Write& write) {
   return conditions;
 }
 
+/// What a command says in a cluster of that level, so that the newest rules of sessions hold for
+/// it.
+FeatureLevel SessionLevelOf(FeatureLevel level) {
+  return level >= features::kDrawnSessions ? features::kDrawnSessions : FeatureLevel();
+}
+
 /// What it takes to apply the write as it is meant.
 FeatureLevel LevelOf(const wire::Write& write) {
   if (write.session == SessionId() || write.return_previous) return features::kLooseWrites;
   const auto ranges =
       std::ranges::count(write.operations, proto::Operation::DELETE_RANGE, &wire::Operation::kind);
   return ranges > 0 ? features::kRangeDeletes : FeatureLevel();
+}
+
+/// `level` is the cluster's.
+void SetWrite(wire::Write write, FeatureLevel level, wire::Command* command) {
+  command->body = proto::Command::kWrite;
+  command->write = std::move(write);
+  command->level = std::max({command->level, SessionLevelOf(level), LevelOf(command->write)});
 }
 
 }  // namespace
@@ -76,6 +89,36 @@ void Replica::SubmitWrite(Request write) {
     if (wait > Duration(0)) return write.reply(wire::ErrorResponse(TooManySessions(wait)));
   }
   if (writes_.Add(std::move(write))) host_->Wake(this);
+}
+
+// Not before a turn has seen the role: it ends the writes of an earlier term, and begins the
+// stamps.
+bool Replica::MayPutAtOnce() const {
+  return !stopped_ && !apply_blocked_ && leads_ && leads_ == LedTerm() &&
+         !raft_.transferring_to() && !writes_.has_unproposed() && pass_bytes_ <= kPassBytesMax &&
+         Room() == storage::DiskRoom::kEnough;
+}
+
+void Replica::Put(const wire::PointRequest& point, const WriteTimes& times, MonotonicTime deadline,
+                  PointCaller* caller) {
+  const std::size_t size = point.shard_key.size() + point.sort_key.size() + point.put->value.size();
+  const std::optional<std::size_t> bytes = MayPutAtOnce() ? writes_.TakeRoom(size) : std::nullopt;
+  if (!bytes) return Submit(caller->Unpack());
+  pass_bytes_ += size;
+  wire::Command command = StampedCommand(times.proposed);
+  SetWrite(wire::WriteOf(point), host_->feature_level(), &command);
+  load_.CountWrite(command.write);
+  const std::optional<LogIndex> index =
+      raft_.Propose(times.proposed, {wire::EncodeCommand(command)});
+  RF_CHECK(index.has_value());
+  writes_.OnProposed({.index = *index,
+                      .bytes = *bytes,
+                      .deadline = deadline,
+                      .kind = proto::Request::kWrite,
+                      .operations = 1,
+                      .reply = caller->TakeReply(),
+                      .times = times});
+  host_->Wake(this);
 }
 
 storage::DiskRoom Replica::Room() const {
@@ -109,15 +152,12 @@ SharedBytes Replica::MakeCommand(const Request& asked, wire::Command command, Pe
   const proto::Request& request = asked.body;
   const FeatureLevel level = host_->feature_level();
   const bool drawn = level >= features::kDrawnSessions;
-  if (drawn && !request.has_verify_shard()) {
-    command.level = std::max(command.level, features::kDrawnSessions);
-  }
+  if (!request.has_verify_shard()) command.level = std::max(command.level, SessionLevelOf(level));
   if (request.has_write()) {
     write->operations = request.write().operations_size();
     write->conditions = ConditionsOf(request.write());
-    command.body = proto::Command::kWrite;
-    command.write = wire::ViewOf(request.write());
-    command.level = std::max(command.level, LevelOf(command.write));
+    SetWrite(wire::ViewOf(request.write()), level, &command);
+    load_.CountWrite(command.write);
   } else if (request.has_open_session()) {
     command.body = proto::Command::kOpenSession;
     if (drawn) {
@@ -151,6 +191,7 @@ std::optional<proto::Response> Replica::Refusal(const Request& request, storage:
 }
 
 void Replica::ProposeWrites(MonotonicTime now) {
+  std::size_t pass_bytes = std::exchange(pass_bytes_, 0);
   // While the role is handed over they wait: in a moment the successor is known.
   if (!writes_.has_unproposed() || raft_.transferring_to()) return;
   std::vector<Request> requests = writes_.TakeUnproposed();
@@ -159,7 +200,6 @@ void Replica::ProposeWrites(MonotonicTime now) {
   const LogIndex first = raft_.log().last_index() + 1;
   std::optional<wire::Command> stamped;
   const storage::DiskRoom room = Room();
-  std::size_t pass_bytes = 0;
   for (Request& request : requests) {
     if (pass_bytes > kPassBytesMax) {
       writes_.PutBack(std::move(request));
@@ -174,7 +214,6 @@ void Replica::ProposeWrites(MonotonicTime now) {
     std::optional<proto::Response> refusal = Refusal(request, room, now);
     SharedBytes command;
     if (!refusal) {
-      if (request.body.has_write()) load_.CountWrite(request.body.write());
       if (!stamped) stamped = StampedCommand(now);
       command = MakeCommand(request, *stamped, &write);
       // No client's write: those are within limits.h.

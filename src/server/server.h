@@ -80,8 +80,8 @@ class Server final : private net::RequestHandler {
   [[noreturn]] void EndOnFullDisk();
   // server_requests.cc
   void OnRequests(std::span<net::IncomingRequest> batch) override;
-  void OnPointGets(net::IncomingPointGets batch) override;
-  class Gets;
+  void OnPoints(net::IncomingPointRequests batch) override;
+  class Points;
   /// With an answer that is counted, and traced where that is wanted.
   [[nodiscard]] node::Incoming ForNode(net::IncomingRequest&& request, MonotonicTime begin,
                                        bool may_trace);

@@ -8,19 +8,27 @@
 
 namespace ringfort::server {
 
-class Server::Gets final : public node::IncomingGets {
+class Server::Points final : public node::IncomingPoints {
  public:
-  Gets(Server* server, net::IncomingPointGets batch) : server_(server), batch_(std::move(batch)) {}
+  Points(Server* server, net::IncomingPointRequests batch)
+      : server_(server), batch_(std::move(batch)) {}
 
-  [[nodiscard]] const wire::PointGets& gets() const override { return batch_.gets; }
+  [[nodiscard]] const wire::PointRequests& points() const override { return batch_.points; }
   [[nodiscard]] const auth::Identity* who() const override { return batch_.who.get(); }
   [[nodiscard]] bool has_left() const override {
     return batch_.caller_left->load(std::memory_order_relaxed);
   }
   void Answer(std::size_t i, const wire::GotEntry& got) override {
-    batch_.responder->Send(batch_.gets.IdOf(i), got);
+    batch_.responder->Send(batch_.points.IdOf(i), got);
     server_->meter_.Count(RequestMeter::Kind::kGet, net::MonotonicNow() - begin_,
                           proto::Response::default_instance());
+  }
+  replica::Reply TakeReply(std::size_t i) override {
+    return [server = server_, responder = batch_.responder, id = batch_.points.IdOf(i),
+            begin = begin_](const proto::Response& response) {
+      responder->Send(id, response);
+      server->meter_.Count(RequestMeter::Kind::kWrite, net::MonotonicNow() - begin, response);
+    };
   }
   node::Incoming Unpack(std::size_t i) override {
     return server_->ForNode(batch_.Unpack(i), begin_, /*may_trace=*/false);
@@ -32,12 +40,12 @@ class Server::Gets final : public node::IncomingGets {
 
  private:
   Server* const server_;
-  const net::IncomingPointGets batch_;
+  const net::IncomingPointRequests batch_;
   const MonotonicTime begin_ = net::MonotonicNow();
 };
 
-void Server::OnPointGets(net::IncomingPointGets batch) {
-  node_->HandleGets(std::make_shared<Gets>(this, std::move(batch)));
+void Server::OnPoints(net::IncomingPointRequests batch) {
+  node_->HandlePoints(std::make_shared<Points>(this, std::move(batch)));
 }
 
 void Server::OnRequests(std::span<net::IncomingRequest> batch) {

@@ -17,29 +17,31 @@ std::string AddressOf(NodeId node) {
 
 namespace {
 
-class OneGet final : public node::IncomingGets {
+class OnePoint final : public node::IncomingPoints {
  public:
-  OneGet(const wire::PointGet& get, node::Incoming incoming) : incoming_(std::move(incoming)) {
-    gets_.Add(0, get);
+  OnePoint(const wire::PointRequest& point, node::Incoming incoming)
+      : incoming_(std::move(incoming)) {
+    points_.Add(0, point);
   }
-  [[nodiscard]] const wire::PointGets& gets() const override { return gets_; }
+  [[nodiscard]] const wire::PointRequests& points() const override { return points_; }
   [[nodiscard]] const auth::Identity* who() const override { return incoming_.who.get(); }
   void Answer(std::size_t /*i*/, const wire::GotEntry& got) override {
     incoming_.reply(wire::ResponseOf(got));
   }
+  replica::Reply TakeReply(std::size_t /*i*/) override { return std::move(incoming_.reply); }
   node::Incoming Unpack(std::size_t /*i*/) override { return std::move(incoming_); }
 
  private:
-  wire::PointGets gets_;
+  wire::PointRequests points_;
   node::Incoming incoming_;
 };
 
 }  // namespace
 
 void HandAsPortDoes(node::Node* node, node::Incoming incoming) {
-  const std::string bytes = incoming.request.has_get() ? incoming.request.SerializeAsString() : "";
-  if (const std::optional<wire::PointGet> get = wire::DecodePointGet(bytes)) {
-    return node->HandleGets(std::make_shared<OneGet>(*get, std::move(incoming)));
+  const std::string bytes = incoming.request.SerializeAsString();
+  if (const std::optional<wire::PointRequest> point = wire::DecodePointRequest(bytes)) {
+    return node->HandlePoints(std::make_shared<OnePoint>(*point, std::move(incoming)));
   }
   std::vector<node::Incoming> batch;
   batch.push_back(std::move(incoming));

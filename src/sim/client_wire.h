@@ -18,7 +18,7 @@ namespace ringfort::sim {
 /// HOST:PORT of a node, as the config of such a cluster names it.
 std::string AddressOf(NodeId node);
 
-/// Gives the node a request as its port would: a point get goes a way of its own.
+/// Gives the node a request as its port would: a point request goes a way of its own.
 void HandAsPortDoes(node::Node* node, node::Incoming incoming);
 
 /// The process that runs at a node's address; null, both: none does.

@@ -2,10 +2,10 @@
 // every replica reads it in place. All functions are pure.
 #pragma once
 
+#include <boost/container/small_vector.hpp>
 #include <cstdint>
 #include <optional>
 #include <string_view>
-#include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -48,7 +48,7 @@ struct Write {
   SessionId session;
   Sequence sequence;
   Sequence first_unanswered;
-  std::vector<Operation> operations;
+  boost::container::small_vector<Operation, 1> operations;
   bool return_previous = false;
 };
 

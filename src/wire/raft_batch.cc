@@ -323,7 +323,9 @@ bool IsBatch(std::string_view peer_message) {
 
 [[gnu::flatten]] Result<std::vector<std::string_view>> SplitBatch(std::string_view peer_message) {
   constexpr auto kBytes = protozero::pbf_wire_type::length_delimited;
+  constexpr std::size_t kUsualCount = 32;
   std::vector<std::string_view> messages;
+  messages.reserve(kUsualCount);
   try {
     FieldReader whole(peer_message.data(), peer_message.size());
     while (whole.next(proto::PeerMessage::kRaft, kBytes)) {

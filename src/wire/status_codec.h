@@ -10,7 +10,7 @@ namespace ringfort::wire {
 void EncodeStatus(const Status& status, proto::Error* error);
 
 /// An answer that is nothing but this error.
-proto::Response ErrorResponse(const Status& status);
+[[gnu::cold]] proto::Response ErrorResponse(const Status& status);
 
 /// The message is one line without controls, cut after 2,000 bytes: whoever sent it, it may be
 /// printed. Never ok: a code that is unknown here, or is "ok", becomes kInternal with an effect of

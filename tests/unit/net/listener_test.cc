@@ -178,6 +178,22 @@ TEST_F(ListenerTest, AnswersCountAgainstTheLimitOfBytes) {
   EXPECT_EQ(wire::DecodeStatus(AnswerTo(1, client.get()).error()).code(), Code::kOverloaded);
 }
 
+TEST_F(ListenerTest, PointPutsAndOtherWritesKeepTheirOrder) {
+  Open();
+  const auto client = Client();
+  const std::string large(wire::kPointValueBytesMax + 1, 'v');
+  std::string frames;
+  for (std::uint32_t id = 1; id <= 5; ++id) {
+    const wire::PointPut put{{}, Sequence(id), {}, id % 3 == 1 ? large.c_str() : "small"};
+    ASSERT_TRUE(wire::AppendFrame(&frames, FrameType::kRequest, id,
+                                  wire::RequestOf({0, {}, 0, "key", "", put})));
+  }
+  client->Write(frames);
+  for (std::uint32_t id = 1; id <= 5; ++id) {
+    EXPECT_EQ(requests_.held.Next()->request.write().sequence(), id);
+  }
+}
+
 TEST_F(ListenerTest, PointGetsAreBoundedAndChargedAsOtherRequestsAre) {
   ListenerOptions options{.places = {}, .rate_limits = {.bytes_per_second = 1000}};
   options.in_flight_max = 1;

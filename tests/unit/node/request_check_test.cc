@@ -224,13 +224,33 @@ TEST(RequestCheck, APointGetIsJudgedAsItsRequestIs) {
       const std::string shard_key = KeyOf(size);
       const std::string sort_key = KeyOf(sort_size);
       for (std::uint32_t shard = 0; shard <= kShards; ++shard) {
-        const wire::PointGet get{0, ShardId(shard), 1, shard_key, sort_key};
-        EXPECT_EQ(IsValid(get, kShards), CheckShardRequest(wire::RequestOf(get), kShards, {}).ok());
-        valid += IsValid(get, kShards) ? 1 : 0;
+        const wire::PointRequest get{0, ShardId(shard), 1, shard_key, sort_key};
+        EXPECT_EQ(IsValid(get, kShards, {}),
+                  CheckShardRequest(wire::RequestOf(get), kShards, {}).ok());
+        valid += IsValid(get, kShards, {}) ? 1 : 0;
       }
     }
   }
   EXPECT_EQ(valid, 1);
+}
+
+TEST(RequestCheck, APointPutIsJudgedAsItsRequestIs) {
+  const std::string value(wire::kPointValueBytesMax, 'v');
+  int valid = 0;
+  for (const FeatureLevel level : {FeatureLevel(), features::kNewest}) {
+    for (const SessionId session : {SessionId(), SessionId(1)}) {
+      for (const Sequence sequence : {Sequence(), Sequence(1)}) {
+        for (std::uint32_t shard = 0; shard <= kShards; ++shard) {
+          const wire::PointPut put{session, sequence, sequence, value};
+          const wire::PointRequest point{0, ShardId(shard), 1, "key", "", put};
+          const bool is_valid = IsValid(point, kShards, level);
+          EXPECT_EQ(is_valid, CheckShardRequest(wire::RequestOf(point), kShards, level).ok());
+          valid += is_valid ? 1 : 0;
+        }
+      }
+    }
+  }
+  EXPECT_EQ(valid, 3);
 }
 
 }  // namespace

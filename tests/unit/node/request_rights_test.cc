@@ -38,22 +38,26 @@ TEST(RequestRights, OneForeignKeyAmongOwnOnesRefusesAll) {
   }
 }
 
-TEST(RequestRights, APointGetIsJudgedAsItsRequestIs) {
+TEST(RequestRights, APointRequestIsJudgedAsItsRequestIs) {
   const auto now = std::chrono::system_clock::time_point(std::chrono::hours(1));
   int allowed = 0;
-  for (const auth::Role role : {auth::Role::kReadOnly, auth::Role::kMetrics, auth::Role::kGuest}) {
+  for (const auth::Role role :
+       {auth::Role::kReadWrite, auth::Role::kReadOnly, auth::Role::kMetrics, auth::Role::kGuest}) {
     for (const auto until : {now, now + std::chrono::seconds(1)}) {
       for (const char* key : {"a", "a\xff", "b"}) {
         auth::Identity who{.role = role, .name = "ada", .prefix = "a\xff"};
         who.good_until = until;
-        const wire::PointGet get{.shard = {}, .shard_key = key, .sort_key = "a\xff"};
-        const bool is_allowed = IsAllowed({}, who, get, now);
-        EXPECT_EQ(is_allowed, CheckRights({}, who, wire::RequestOf(get), now).ok());
-        allowed += is_allowed ? 1 : 0;
+        wire::PointRequest point{.shard = {}, .shard_key = key, .sort_key = "a\xff"};
+        for (const auto& put : {std::optional<wire::PointPut>(), {wire::PointPut()}}) {
+          point.put = put;
+          const bool is_allowed = IsAllowed({}, who, point, now);
+          EXPECT_EQ(is_allowed, CheckRights({}, who, wire::RequestOf(point), now).ok());
+          allowed += is_allowed ? 1 : 0;
+        }
       }
     }
   }
-  EXPECT_EQ(allowed, 1);
+  EXPECT_EQ(allowed, 3) << "two gets and a put";
 }
 
 TEST(RequestRights, ATokenWithAPrefixOperatesNothing) {

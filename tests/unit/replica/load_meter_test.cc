@@ -34,7 +34,7 @@ MonotonicTime ReadFor(LoadMeter* meter, MonotonicTime from, Duration time, int p
 TEST(LoadMeter, CountsRequestsBytesAndTime) {
   LoadMeter meter(1);
   meter.CountRead(GetRequest("sort"));
-  meter.CountWrite(WriteOf({1, 1}, {Put("abc", "value")}));
+  meter.CountWrite(wire::ViewOf(WriteOf({1, 1}, {Put("abc", "value")})));
   proto::Response answer;
   answer.mutable_got()->add_entries()->set_value("seven..");
   meter.CountAnswer(answer);

@@ -1,5 +1,5 @@
-// Any bytes as a request: what is taken for a point get is the same request to protobuf, and the
-// answer that is written in place is the one that protobuf would write.
+// Any bytes as a request: what is taken for a point request is the same request to protobuf, and
+// the answer that is written in place is the one that protobuf would write.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -7,19 +7,19 @@
 
 #include "base/check.h"
 #include "wire/frame.h"
-#include "wire/point_get.h"
+#include "wire/point_request.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace ringfort;  // NOLINT: tests only
-  const auto get = wire::DecodePointGet({reinterpret_cast<const char*>(data), size});
-  if (!get) return 0;
+  const auto point = wire::DecodePointRequest({reinterpret_cast<const char*>(data), size});
+  if (!point) return 0;
   proto::Request request;
   RF_CHECK(request.ParseFromArray(data, static_cast<int>(size)));
-  wire::PointGets gets;
-  gets.Add(1, *get);
-  RF_CHECK(wire::RequestOf(gets[0]).SerializeAsString() == request.SerializeAsString());
+  wire::PointRequests points;
+  points.Add(1, *point);
+  RF_CHECK(wire::RequestOf(points[0]).SerializeAsString() == request.SerializeAsString());
 
-  const wire::GotEntry got{LogIndex(get->map_version), get->sort_key, get->timeout_ms};
+  const wire::GotEntry got{LogIndex(point->map_version), point->sort_key, point->timeout_ms};
   std::string in_place;
   std::string by_protobuf;
   wire::AppendResponseFrame(&in_place, 1, got);

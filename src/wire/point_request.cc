@@ -1,0 +1,226 @@
+#include "wire/point_request.h"
+
+#include <protozero/exception.hpp>
+
+#include "ringfort/limits.h"
+#include "wire/fields.h"
+#include "wire/frame.h"
+
+namespace ringfort::wire {
+namespace {
+
+static_assert(kPointValueBytesMax <= limits::kValueMax);
+/// With room for all fields around the keys and the value.
+constexpr std::size_t kPointBytesMax =
+    limits::kShardKeyMax + limits::kSortKeyMax + kPointValueBytesMax + 128;
+
+// Each of these returns false where its message has a field that no point request has.
+
+bool ReadPointKey(FieldReader in, PointRequest* out) {
+  while (in.next()) {
+    switch (in.tag_and_type()) {
+      case BytesTag(proto::Key::kShardKeyFieldNumber): out->shard_key = ReadBytes(&in); break;
+      case BytesTag(proto::Key::kSortKeyFieldNumber): out->sort_key = ReadBytes(&in); break;
+      default: return false;
+    }
+  }
+  return true;
+}
+
+bool ReadPointGet(FieldReader in, PointRequest* out) {
+  return in.next() && in.tag_and_type() == BytesTag(proto::Get::kKeysFieldNumber) &&
+         ReadPointKey(in.get_message(), out) && !in.next();
+}
+
+bool ReadPointOperation(FieldReader in, PointRequest* out) {
+  while (in.next()) {
+    switch (in.tag_and_type()) {
+      case BytesTag(proto::Operation::kValueFieldNumber): out->put->value = ReadBytes(&in); break;
+      case BytesTag(proto::Operation::kKeyFieldNumber):
+        if (!ReadPointKey(in.get_message(), out)) return false;
+        break;
+      default: return false;
+    }
+  }
+  return true;
+}
+
+bool ReadPointPut(FieldReader in, PointRequest* out) {
+  using Proto = proto::Write;
+  PointPut& put = out->put.emplace();
+  while (in.next()) {
+    switch (in.tag_and_type()) {
+      case VarintTag(Proto::kSessionFieldNumber): put.session = SessionId(in.get_uint64()); break;
+      case VarintTag(Proto::kSequenceFieldNumber): put.sequence = Sequence(in.get_uint64()); break;
+      case VarintTag(Proto::kFirstUnansweredFieldNumber):
+        put.first_unanswered = Sequence(in.get_uint64());
+        break;
+      case BytesTag(Proto::kOperationsFieldNumber):
+        if (!ReadPointOperation(in.get_message(), out)) return false;
+        break;
+      default: return false;
+    }
+  }
+  return put.value.size() <= kPointValueBytesMax;
+}
+
+bool ReadPoint(FieldReader in, PointRequest* out) {
+  using Proto = proto::Request;
+  while (in.next()) {
+    switch (in.tag_and_type()) {
+      case VarintTag(Proto::kMapVersionFieldNumber): out->map_version = in.get_uint64(); break;
+      case VarintTag(Proto::kShardFieldNumber): out->shard = ShardId(in.get_uint32()); break;
+      case VarintTag(Proto::kTimeoutMsFieldNumber): out->timeout_ms = in.get_uint32(); break;
+      // One body, and nothing behind it: of two, protobuf would forget the first.
+      case BytesTag(Proto::kGetFieldNumber):
+        return ReadPointGet(in.get_message(), out) && !in.next();
+      case BytesTag(Proto::kWriteFieldNumber):
+        return ReadPointPut(in.get_message(), out) && !in.next();
+      default: return false;
+    }
+  }
+  return false;
+}
+
+std::size_t ShortestBytes(const PointRequest& point) {
+  using Proto = proto::Request;
+  FieldWriter<CountingSink> out;
+  const auto write_key = [&point](auto& key) {
+    key.Bytes(proto::Key::kShardKeyFieldNumber, point.shard_key);
+    key.Bytes(proto::Key::kSortKeyFieldNumber, point.sort_key);
+  };
+  out.Varint(Proto::kMapVersionFieldNumber, point.map_version);
+  out.Varint(Proto::kShardFieldNumber, point.shard.value());
+  out.Varint(Proto::kTimeoutMsFieldNumber, point.timeout_ms);
+  if (!point.put) {
+    out.Message(Proto::kGetFieldNumber,
+                [&](auto& get) { get.Message(proto::Get::kKeysFieldNumber, write_key); });
+    return out.sink.bytes();
+  }
+  out.Message(Proto::kWriteFieldNumber, [&, &put = *point.put](auto& write) {
+    write.Varint(proto::Write::kSessionFieldNumber, put.session.value());
+    write.Varint(proto::Write::kSequenceFieldNumber, put.sequence.value());
+    write.Varint(proto::Write::kFirstUnansweredFieldNumber, put.first_unanswered.value());
+    write.Message(proto::Write::kOperationsFieldNumber, [&](auto& operation) {
+      operation.Message(proto::Operation::kKeyFieldNumber, write_key);
+      operation.Bytes(proto::Operation::kValueFieldNumber, put.value);
+    });
+  });
+  return out.sink.bytes();
+}
+
+/// Returns the key of its one operation, which is left empty.
+proto::Key* FillPut(const PointPut& put, proto::Write* write) {
+  write->set_session(put.session.value());
+  write->set_sequence(put.sequence.value());
+  write->set_first_unanswered(put.first_unanswered.value());
+  proto::Operation* operation = write->add_operations();
+  if (!put.value.empty()) operation->set_value(put.value.data(), put.value.size());
+  return operation->mutable_key();
+}
+
+void WriteGot(const GotEntry& got, auto& out) {
+  out.Message(proto::Response::kGotFieldNumber, [&got](auto& body) {
+    body.Message(proto::Got::kEntriesFieldNumber, [&got](auto& entry) {
+      entry.Varint(proto::Entry::kFoundFieldNumber, got.version == LogIndex() ? 0 : 1);
+      entry.Bytes(proto::Entry::kValueFieldNumber, got.value);
+      entry.Varint(proto::Entry::kVersionFieldNumber, got.version.value());
+      entry.Varint(proto::Entry::kTtlMsFieldNumber, got.ttl_ms);
+    });
+  });
+}
+
+}  // namespace
+
+[[gnu::flatten]] std::optional<PointRequest> DecodePointRequest(std::string_view request) {
+  if (request.size() > kPointBytesMax) return std::nullopt;
+  PointRequest point;
+  try {
+    if (!ReadPoint({request.data(), request.size()}, &point)) return std::nullopt;
+  } catch (const protozero::exception&) {
+    return std::nullopt;
+  }
+  // A field that stands twice, or a number with too many bytes, might mean another thing to
+  // protobuf.
+  if (point.shard_key.empty() || ShortestBytes(point) != request.size()) return std::nullopt;
+  return point;
+}
+
+proto::Request RequestOf(const PointRequest& point) {
+  proto::Request request;
+  request.set_map_version(point.map_version);
+  request.set_shard(point.shard.value());
+  request.set_timeout_ms(point.timeout_ms);
+  proto::Key* key =
+      point.put ? FillPut(*point.put, request.mutable_write()) : request.mutable_get()->add_keys();
+  key->set_shard_key(point.shard_key.data(), point.shard_key.size());
+  if (!point.sort_key.empty()) key->set_sort_key(point.sort_key.data(), point.sort_key.size());
+  return request;
+}
+
+Write WriteOf(const PointRequest& point) {
+  const PointPut& put = *point.put;
+  Write write{put.session, put.sequence, put.first_unanswered, {}};
+  Operation& operation = write.operations.emplace_back();
+  operation.shard_key = point.shard_key;
+  operation.sort_key = point.sort_key;
+  operation.value = put.value;
+  return write;
+}
+
+void FillEntry(const GotEntry& got, proto::Entry* entry) {
+  entry->set_found(got.version != LogIndex());
+  entry->set_version(got.version.value());
+  entry->set_ttl_ms(got.ttl_ms);
+  if (!got.value.empty()) entry->set_value(got.value.data(), got.value.size());
+}
+
+proto::Response ResponseOf(const GotEntry& got) {
+  proto::Response response;
+  FillEntry(got, response.mutable_got()->add_entries());
+  return response;
+}
+
+[[gnu::flatten]] std::size_t ResponseBytes(const GotEntry& got) {
+  FieldWriter<CountingSink> counter;
+  WriteGot(got, counter);
+  return counter.sink.bytes();
+}
+
+[[gnu::flatten]] void AppendResponseFrame(std::string* out, std::uint64_t request_id,
+                                          const GotEntry& got) {
+  FieldWriter<CountingSink> counter;
+  WriteGot(got, counter);
+  AppendFilledFrame(out, FrameType::kResponse, request_id, counter.sink.bytes(), [&](char* begin) {
+    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
+    WriteGot(got, writer);
+  });
+}
+
+void PointRequests::Add(std::uint64_t id, const PointRequest& point) {
+  constexpr std::size_t kUsualCount = 8;
+  if (kept_.empty()) {
+    kept_.reserve(kUsualCount);
+    bytes_.reserve(kUsualCount * 128);
+  }
+  kept_.push_back({id, point, bytes_.size()});
+  bytes_.append(point.shard_key).append(point.sort_key);
+  if (!point.put) return;
+  bytes_.append(point.put->value);
+  has_put_ = true;
+}
+
+PointRequest PointRequests::operator[](std::size_t i) const {
+  PointRequest point = kept_[i].point;
+  const char* next = bytes_.data() + kept_[i].begin;
+  const auto take_next = [&next](std::string_view* view) {
+    *view = {next, view->size()};
+    next += view->size();
+  };
+  take_next(&point.shard_key);
+  take_next(&point.sort_key);
+  if (point.put) take_next(&point.put->value);
+  return point;
+}
+
+}  // namespace ringfort::wire

@@ -1,0 +1,90 @@
+// The commonest requests, a get and a put of one key, read without protobuf's objects; and the
+// get's answer, written so (decision 0039).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "ringfort/client.pb.h"
+#include "wire/command_codec.h"
+
+namespace ringfort::wire {
+
+/// To copy a larger value costs more than protobuf's objects do.
+inline constexpr std::size_t kPointValueBytesMax = 4096;
+
+/// What a put has beside its key: a proto::Write of one PUT, without condition or time to live.
+struct PointPut {
+  SessionId session;
+  Sequence sequence;
+  Sequence first_unanswered;
+  /// At most kPointValueBytesMax.
+  std::string_view value;
+};
+
+/// A proto::Request for one key, without a trace. Keys and value are views.
+struct PointRequest {
+  std::uint64_t map_version = 0;
+  ShardId shard;
+  std::uint32_t timeout_ms = 0;
+  std::string_view shard_key;
+  std::string_view sort_key;
+  /// None: it is a linearizable get.
+  std::optional<PointPut> put = {};
+};
+
+/// None: the bytes are another request, or none, or not as short as they could be. Protobuf judges
+/// those. Pure, as are all functions here.
+std::optional<PointRequest> DecodePointRequest(std::string_view request);
+proto::Request RequestOf(const PointRequest& point);
+/// What ViewOf makes of that request's write. It is a put.
+Write WriteOf(const PointRequest& point);
+
+/// What a get has found of one key: a proto::Entry.
+struct GotEntry {
+  /// 0: there is no entry.
+  LogIndex version;
+  std::string_view value;
+  std::uint64_t ttl_ms = 0;
+};
+
+void FillEntry(const GotEntry& got, proto::Entry* entry);
+/// The answer to a get.
+proto::Response ResponseOf(const GotEntry& got);
+/// The size of that answer, and a frame with the bytes that protobuf would make of it. The value
+/// has at most limits::kValueMax bytes.
+std::size_t ResponseBytes(const GotEntry& got);
+void AppendResponseFrame(std::string* out, std::uint64_t request_id, const GotEntry& got);
+
+/// Those that came together, with copies of their keys and values. Its const functions are
+/// thread-safe.
+class PointRequests {
+ public:
+  /// `id` is for who answers it.
+  void Add(std::uint64_t id, const PointRequest& point);
+
+  [[nodiscard]] std::size_t size() const { return kept_.size(); }
+  [[nodiscard]] bool empty() const { return kept_.empty(); }
+  [[nodiscard]] bool has_put() const { return has_put_; }
+  [[nodiscard]] std::uint64_t IdOf(std::size_t i) const { return kept_[i].id; }
+  /// Good until this changes, or is moved.
+  [[nodiscard]] PointRequest operator[](std::size_t i) const;
+
+ private:
+  struct Kept {
+    std::uint64_t id;
+    /// Of its views only the sizes count: the bytes follow each other in bytes_, from `begin` on.
+    PointRequest point;
+    std::size_t begin;
+  };
+  std::vector<Kept> kept_;
+  std::string bytes_;
+  bool has_put_ = false;
+};
+
+}  // namespace ringfort::wire

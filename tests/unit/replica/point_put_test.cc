@@ -1,0 +1,159 @@
+// A point put, beside the same put as a request like any other (decision 0039).
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "features/features.h"
+#include "tests/unit/replica/commands.h"
+#include "tests/unit/replica/lone_replica.h"
+
+namespace ringfort::replica {
+namespace {
+
+class PutCaller final : public PointCaller {
+ public:
+  PutCaller(const proto::Request& request, MonotonicTime deadline)
+      : request_(request), deadline_(deadline) {}
+  void Answer(const wire::GotEntry& /*got*/) override { FAIL() << "that is for gets"; }
+  Reply TakeReply() override {
+    return [answer = answer](proto::Response response) {
+      ++answer->calls;
+      answer->response = std::move(response);
+    };
+  }
+  Request Unpack() override {
+    was_unpacked = true;
+    return {request_, TakeReply(), deadline_};
+  }
+
+  const std::shared_ptr<replica::Answer> answer = std::make_shared<replica::Answer>();
+  bool was_unpacked = false;
+
+ private:
+  const proto::Request request_;
+  const MonotonicTime deadline_;
+};
+
+void CommitAll(LoneReplica* world) {
+  world->Settle();
+  if (world->leads()) world->Acknowledge(2);
+  world->Settle();
+}
+
+using Step = std::function<void(LoneReplica&)>;
+
+/// What is done to a primary before two puts come, and right after them.
+struct PutCase {
+  const char* name;
+  Step before;
+  Step after;
+  /// How many of the two need no request.
+  int at_once;
+};
+
+/// What a primary's clients and followers get to see of the case.
+std::vector<std::string> PlayPuts(const PutCase& played, FeatureLevel level, bool as_points) {
+  constexpr Duration kTimeout = std::chrono::milliseconds(100);
+  LoneReplicaSetup setup;
+  setup.options.write_bytes_max = 3 * 512;  // Two small writes, each with 512 beside its bytes.
+  LoneReplica world(setup);
+  world.level = level;
+  world.Lead();
+  const auto opened = world.Ask(OpenRequest());
+  CommitAll(&world);
+  const std::uint64_t session = opened->response.session_opened().session();
+  played.before(world);
+
+  std::vector<std::shared_ptr<Answer>> answers;
+  int at_once = 0;
+  for (const std::uint64_t sequence : {1U, 2U}) {
+    const proto::Request request = WriteRequest(session, sequence, {Put("key", "value")});
+    if (!as_points) {
+      answers.push_back(world.Ask(request, kTimeout));
+      continue;
+    }
+    const std::string bytes = request.SerializeAsString();
+    const MonotonicTime now = world.Now();
+    PutCaller caller(request, now + kTimeout);
+    world.replica().Put(wire::DecodePointRequest(bytes).value(), {now, now}, now + kTimeout,
+                        &caller);
+    answers.push_back(caller.answer);
+    at_once += caller.was_unpacked ? 0 : 1;
+  }
+  EXPECT_EQ(at_once, as_points ? played.at_once : 0);
+  world.RunReadyPasses();
+  played.after(world);
+
+  std::vector<std::string> seen;
+  for (const auto& answer : answers) {
+    EXPECT_EQ(answer->calls, 1);
+    seen.push_back(answer->response.SerializeAsString());
+  }
+  for (const raft::AppendRequest& append : world.Take<raft::AppendRequest>()) {
+    for (const raft::Entry& entry : append.entries) seen.emplace_back(entry.data.view());
+  }
+  return seen;
+}
+
+TEST(APointPut, LeadsToTheEntriesAndAnswersOfItsRequest) {
+  const Step nothing = [](LoneReplica&) {};
+  const Step commit = [](LoneReplica& world) { CommitAll(&world); };
+  const Step wait = [](LoneReplica& world) { world.Pass(std::chrono::seconds(2)); };
+  const Step expire = [](LoneReplica& world) { world.Pass(std::chrono::milliseconds(200)); };
+  const Step step_down = [](LoneReplica& world) { world.replica().StepDown(world.Now()); };
+  const Step stop = [](LoneReplica& world) { world.replica().Stop(); };
+  const Step fill_disk = [](LoneReplica& world) {
+    world.rooms[NodeId(1)] = storage::DiskRoom::kFull;
+  };
+  const Step transfer = [](LoneReplica& world) {
+    EXPECT_TRUE(world.replica().TransferTo(NodeId(2), world.Now()).ok());
+  };
+  const Step queue_one = [](LoneReplica& world) { world.Ask(OpenRequest()); };
+  const Step propose_one = [](LoneReplica& world) {
+    world.Ask(OpenRequest());
+    world.RunReadyPasses();
+  };
+  for (const PutCase& played : std::vector<PutCase>{
+           {"all is well", nothing, commit, 2},
+           {"nobody acknowledges", nothing, expire, 2},
+           {"the role is lost", nothing, wait, 2},
+           {"it stops then", nothing, stop, 2},
+           {"there is room for one", propose_one, commit, 1},
+           {"another write waits for its turn", queue_one, commit, 0},
+           {"it has just stepped down", step_down, nothing, 0},
+           {"it has stopped", stop, nothing, 0},
+           {"its disk is full", fill_disk, nothing, 0},
+           {"it hands its role over", transfer, wait, 0},
+       }) {
+    for (const FeatureLevel level : {FeatureLevel(), features::kDrawnSessions, features::kNewest}) {
+      SCOPED_TRACE(std::string(played.name) + ", level " + std::to_string(level.value()));
+      EXPECT_EQ(PlayPuts(played, level, true), PlayPuts(played, level, false));
+    }
+  }
+}
+
+TEST(APointPut, WaitsWhenTheNextTurnHasEnoughBytes) {
+  LoneReplica world;
+  world.level = features::kNewest;
+  world.Lead();
+  const std::string value(wire::kPointValueBytesMax, 'v');
+  const wire::PointRequest point{0, {}, 0, kShardKey, "", wire::PointPut{{}, {}, {}, value}};
+  const auto is_at_once = [&] {
+    PutCaller caller(wire::RequestOf(point), kForever);
+    world.replica().Put(point, {world.Now(), world.Now()}, kForever, &caller);
+    return !caller.was_unpacked;
+  };
+  for (std::size_t bytes = 0; bytes < kPassBytesMax; bytes += value.size()) {
+    ASSERT_TRUE(is_at_once());
+  }
+  EXPECT_FALSE(is_at_once());
+  world.RunReadyPasses();
+  EXPECT_TRUE(is_at_once());
+}
+
+}  // namespace
+}  // namespace ringfort::replica

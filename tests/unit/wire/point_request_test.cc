@@ -1,0 +1,144 @@
+// Point requests and their answers, beside protobuf as their dumb twin.
+#include "wire/point_request.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "ringfort/limits.h"
+#include "wire/frame.h"
+
+namespace ringfort::wire {
+namespace {
+
+/// Of any length, 0 among them.
+std::uint64_t AnyNumber(Random* random) {
+  return random->OneIn(4) ? 0 : random->Next() >> random->Below(64);
+}
+
+proto::Request AnyGet(Random* random) {
+  proto::Request request;
+  request.set_map_version(AnyNumber(random));
+  request.set_shard(static_cast<std::uint32_t>(AnyNumber(random)));
+  request.set_timeout_ms(static_cast<std::uint32_t>(AnyNumber(random)));
+  proto::Key* key = request.mutable_get()->add_keys();
+  key->set_shard_key(std::string(1 + random->Below(200), '\0'));
+  key->set_sort_key(std::string(random->Below(2) * random->Below(200), '\xff'));
+  return request;
+}
+
+proto::Request AnyPut(Random* random) {
+  proto::Request request = AnyGet(random);
+  const proto::Key key = request.get().keys(0);
+  proto::Write* write = request.mutable_write();
+  write->set_session(AnyNumber(random));
+  write->set_sequence(AnyNumber(random));
+  write->set_first_unanswered(AnyNumber(random));
+  proto::Operation* operation = write->add_operations();
+  *operation->mutable_key() = key;
+  operation->set_value(std::string(AnyNumber(random) % (kPointValueBytesMax + 1), 'v'));
+  return request;
+}
+
+TEST(PointRequest, IsWhatProtobufReadsOrNothing) {
+  Random random(1);
+  PointRequests points;
+  std::vector<std::string> sent;
+  for (std::uint64_t id = 0; id < 6000; ++id) {
+    std::string bytes =
+        sent.emplace_back((id % 2 == 0 ? AnyGet(&random) : AnyPut(&random)).SerializeAsString());
+    const std::optional<PointRequest> point = DecodePointRequest(bytes);
+    ASSERT_TRUE(point.has_value());
+    points.Add(id, *point);
+
+    bytes[random.Below(std::min<std::size_t>(bytes.size(), 60))] = static_cast<char>(random.Next());
+    if (random.OneIn(4)) bytes.resize(random.Below(bytes.size()));
+    const std::optional<PointRequest> changed = DecodePointRequest(bytes);
+    if (!changed) continue;
+    proto::Request twin;
+    ASSERT_TRUE(twin.ParseFromString(bytes));
+    EXPECT_EQ(RequestOf(*changed).SerializeAsString(), twin.SerializeAsString());
+  }
+  for (std::size_t i = 0; i < sent.size(); ++i) {
+    EXPECT_EQ(points.IdOf(i), i);
+    EXPECT_EQ(RequestOf(points[i]).SerializeAsString(), sent[i]);
+  }
+}
+
+TEST(PointRequest, AnythingMoreIsLeftToProtobuf) {
+  using Change = std::function<void(proto::Request&)>;
+  Random random(1);
+  for (const Change& change : std::vector<Change>{
+           [](auto& request) { request.mutable_get()->add_keys()->set_shard_key("b"); },
+           [](auto& request) { request.mutable_get()->clear_keys(); },
+           [](auto& request) { request.mutable_get()->set_consistency(proto::Get::ANY_REPLICA); },
+           [](auto& request) { request.mutable_get()->set_max_age_ms(1); },
+           [](auto& request) { request.mutable_trace(); },
+           [](auto& request) { request.mutable_get_map(); }}) {
+    proto::Request request = AnyGet(&random);
+    change(request);
+    EXPECT_FALSE(DecodePointRequest(request.SerializeAsString()).has_value());
+  }
+  const std::string one = AnyGet(&random).SerializeAsString();
+  EXPECT_FALSE(DecodePointRequest(one + one).has_value()) << "protobuf reads a get of two keys";
+  EXPECT_FALSE(DecodePointRequest(one + "\x28\x01").has_value()) << "a field of a later release";
+}
+
+TEST(PointRequest, AnyOtherWriteIsLeftToProtobuf) {
+  using Change = std::function<void(proto::Write&, proto::Operation&)>;
+  const std::string large(kPointValueBytesMax + 1, 'v');
+  Random random(1);
+  for (const Change& change :
+       std::vector<Change>{[](auto&write, auto&put) { *write.add_operations() = put; },
+                           [](auto&write, auto&) { write.add_operations(); },
+                           [](auto&write, auto&) { write.clear_operations(); },
+                           [](auto&write, auto&) { write.set_return_previous(true); },
+                           [](auto&, auto&put) { put.set_kind(proto::Operation::DELETE); },
+                           [](auto&, auto&put) { put.mutable_condition(); },
+                           [](auto&, auto&put) { put.mutable_expiry(); },
+                           [&large](auto&, auto&put) { put.set_value(large); }}) {
+    proto::Request request = AnyPut(&random);
+    change(*request.mutable_write(), *request.mutable_write()->mutable_operations(0));
+    EXPECT_FALSE(DecodePointRequest(request.SerializeAsString()).has_value());
+  }
+  const std::string put = AnyPut(&random).SerializeAsString();
+  const std::string get = AnyGet(&random).SerializeAsString();
+  // A get of "a" and an empty write have as many bytes as a put of nothing under "a".
+  const std::string get_a = "\x5a\x05\x0a\x03\x0a\x01\x61";
+  const std::string no_write("\x62\x00", 2);
+  for (const std::string& both :
+       {put + get, get + put, put + put, no_write + get_a, get_a + no_write}) {
+    EXPECT_FALSE(DecodePointRequest(both).has_value());
+  }
+}
+
+TEST(PointRequest, TheLargestKeysAndValueAreOne) {
+  const std::string shard_key(limits::kShardKeyMax, 'k');
+  const std::string sort_key(limits::kSortKeyMax, 's');
+  PointRequest point{UINT64_MAX, ShardId(UINT32_MAX), UINT32_MAX, shard_key, sort_key};
+  EXPECT_TRUE(DecodePointRequest(RequestOf(point).SerializeAsString()).has_value());
+  const std::string value(kPointValueBytesMax, 'v');
+  point.put = {SessionId(UINT64_MAX), Sequence(UINT64_MAX), Sequence(UINT64_MAX), value};
+  EXPECT_TRUE(DecodePointRequest(RequestOf(point).SerializeAsString()).has_value());
+}
+
+TEST(PointRequest, ItsAnswerHasTheBytesThatProtobufWrites) {
+  Random random(1);
+  std::string in_place;
+  std::string twin;
+  for (std::uint64_t id = 0; id < 300; ++id) {
+    const std::string value(AnyNumber(&random) % 100'000, 'v');
+    const GotEntry got =
+        id == 0 ? GotEntry() : GotEntry{LogIndex(AnyNumber(&random)), value, AnyNumber(&random)};
+    EXPECT_EQ(ResponseBytes(got), ResponseOf(got).ByteSizeLong());
+    AppendResponseFrame(&in_place, id, got);
+    ASSERT_TRUE(AppendFrame(&twin, FrameType::kResponse, id, ResponseOf(got)));
+  }
+  EXPECT_TRUE(in_place == twin);
+}
+
+}  // namespace
+}  // namespace ringfort::wire
