@@ -122,13 +122,14 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
     const LoopSet& loops = replicas_.loops();
     const std::size_t key_bytes = asked.hot_keys() ? kHotKeyBytesMax / loops.size() : 0;
     const std::size_t busiest = (asked.busiest() + loops.size() - 1) / loops.size();
+    const std::string waited_for = waiting_for_.Get();
     Gather<Part>(
         services_.loops.front(), loops.all(),
         [&loops, key_bytes, busiest](ShardLoop& loop) {
           return busiest > 0 ? BusiestOf(loop, busiest)
                              : ReplicasOf(loop, loops.meta_shard(), key_bytes);
         },
-        [this, asked, now, reply](const std::vector<Part>& parts) {
+        [this, asked, now, waited_for, reply](const std::vector<Part>& parts) {
           proto::NodeStatus replicas;
           std::uint64_t digest = 0;
           std::uint64_t log_bytes = 0;
@@ -143,7 +144,10 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
           Count("log_entries_bytes", log_bytes, &replicas);
           Count("replicas_quiesced", quiesced, &replicas);
           if (asked.busiest() > 0) glance_ = {now, asked.busiest(), replicas};
-          reply(StatusWith(std::move(replicas), asked));
+          proto::Response response = StatusWith(std::move(replicas), asked);
+          // It may have begun to serve since its replicas were counted.
+          if (!waited_for.empty()) response.mutable_node_status()->set_waiting_for(waited_for);
+          reply(std::move(response));
         });
   });
 }

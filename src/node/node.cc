@@ -80,7 +80,7 @@ void Node::Start() {
       services_.transport->SetPeers(std::move(peers));
     }
     bootstrap_.Start();
-    waiting_for_.Set(bootstrap_.waiting_for());
+    if (!has_record()) waiting_for_.Set(bootstrap_.waiting_for());
   });
 }
 

@@ -36,7 +36,7 @@ class WaitingFor {
  private:
   const std::function<void(const std::string&)> log_line_;
   mutable std::mutex mutex_;
-  std::string line_;
+  std::string line_ = "it is starting (this takes a moment)";
   bool final_ = false;
 };
 

@@ -127,5 +127,14 @@ TEST_F(EarlyPeers, ARecordBeforeTheStartBeginsTheNodeOnce) {
   EXPECT_EQ(OwnStatus().replicas_size(), replicas);
 }
 
+// /readyz and the tools take an empty line for "it serves".
+TEST_F(BeginTest, SaysWhatItWaitsForUntilItsReplicasAreLoaded) {
+  Make(/*in_order=*/false);
+  EXPECT_THAT(OwnStatus().waiting_for(), testing::HasSubstr("starting"));
+  process_->node->Start();
+  EXPECT_THAT(OwnStatus().waiting_for(), testing::HasSubstr("being loaded"));
+  EXPECT_THAT(lines_, testing::Not(testing::Contains("serving")));
+}
+
 }  // namespace
 }  // namespace ringfort::node
