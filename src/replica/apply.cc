@@ -122,9 +122,10 @@ void Replica::ApplyCommitted() {
   const MonotonicTime now = host_->Now();
   const MonotonicTime end = now + kPassMax;
   if (!applying_in_pool_) writes_.OnCommitted(now);
-  for (int piece = 0; piece < kPiecesPerPass && (piece == 0 || host_->Now() < end); ++piece) {
+  for (int piece = 0; piece < kPiecesPerPass; ++piece) {
+    if (!CanApply()) return;
+    if (piece > 0 && host_->Now() >= end) break;
     const LogIndex first = raft_.applied() + 1;
-    if (applying_in_pool_ || apply_blocked_ || first > raft_.applicable()) return;
     const LogIndex last = std::min(raft_.applicable(), first + (kApplyEntriesMax - 1));
     const auto entries = raft_.log().Cached(first, last, kApplyBytesMax);
     if (entries.empty() || std::ranges::any_of(entries, IsLarge)) {

@@ -377,8 +377,11 @@ Status StateMachine::Change(LogIndex index, const wire::Operation& operation, Ba
     value = number;
   }
   const ShardTime expires_at = ExpiryOf(operation, old ? &*old : nullptr);
-  batch->mutations.push_back(
-      {Kind::kPut, std::move(key), storage::EncodeValue(index, value, expires_at)});
+  // A put's value stays where it is, in its entry, until the data take it.
+  const std::string_view own = puts ? std::string_view() : value;
+  batch->mutations.push_back({Kind::kPut, std::move(key),
+                              storage::EncodeValue(index, own, expires_at),
+                              value.substr(own.size())});
   return {};
 }
 
@@ -481,7 +484,7 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
   if (const auto own = batch->last_of.find(raw_key); own != batch->last_of.end()) {
     const storage::Mutation& mutation = batch->mutations[own->second];
     if (mutation.kind == storage::Mutation::Kind::kDelete) return std::optional<std::string>();
-    return std::optional(mutation.value);
+    return std::optional(mutation.WholeValue());
   }
   if (batch->depth == storage::ReadDepth::kMemory && batch->read_bytes > kReadOnLoopMax) {
     return Status(Code::kUnavailable, "the values are too large to be read on a loop");

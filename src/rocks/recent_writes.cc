@@ -11,19 +11,22 @@ std::size_t RecentWrites::BytesOf(const std::vector<storage::Mutation>& mutation
   constexpr std::size_t kIndexBytes = 48;
   std::size_t bytes = 0;
   for (const storage::Mutation& one : mutations) {
-    bytes += sizeof(Row) + kIndexBytes + one.key.size() + one.value.size();
+    bytes += sizeof(Row) + kIndexBytes + one.key.size() + one.value_bytes();
   }
   return bytes;
 }
 
 void RecentWrites::Add(const std::vector<storage::Mutation>& mutations) {
   if (held_ == nullptr) held_ = std::make_unique<Held>();
-  for (const auto& [kind, key, value] : mutations) {
-    char* const copy = static_cast<char*>(held_->memory.allocate(key.size() + value.size(), 1));
+  for (const storage::Mutation& one : mutations) {
+    char* const key =
+        static_cast<char*>(held_->memory.allocate(one.key.size() + one.value_bytes(), 1));
+    char* const value = std::ranges::copy(one.key, key).out;
     Row& row = held_->rows.emplace_back();
-    row.key = {copy, key.copy(copy, key.size())};
-    if (kind != storage::Mutation::Kind::kPut) continue;
-    row.value.emplace(copy + key.size(), value.copy(copy + key.size(), value.size()));
+    row.key = {key, one.key.size()};
+    if (one.kind != storage::Mutation::Kind::kPut) continue;
+    std::ranges::copy(one.borrowed, std::ranges::copy(one.value, value).out);
+    row.value.emplace(value, one.value_bytes());
   }
   held_->bytes += BytesOf(mutations);
 }
@@ -61,8 +64,10 @@ std::vector<storage::Mutation> RecentWrites::Sorted() const {
   sorted.reserve(order.size());
   for (const auto& [abbreviation, row] : order) {
     if (!sorted.empty() && sorted.back().key == row->key) continue;
-    sorted.push_back({row->value ? Kind::kPut : Kind::kDelete, std::string(row->key),
-                      std::string(row->value.value_or(""))});
+    sorted.push_back({.kind = row->value ? Kind::kPut : Kind::kDelete,
+                      .key = std::string(row->key),
+                      .value = {},
+                      .borrowed = row->value.value_or("")});
   }
   return sorted;
 }

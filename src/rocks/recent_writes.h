@@ -34,7 +34,7 @@ class RecentWrites {
 
   /// The newest of that key; null: there is none. Good until the next change.
   [[nodiscard]] const Row* Find(std::string_view key);
-  /// The newest of each key, in the order of the keys.
+  /// The newest of each key, in the order of the keys. They borrow their values until Clear.
   [[nodiscard]] std::vector<storage::Mutation> Sorted() const;
 
   [[nodiscard]] std::size_t size() const { return held_ == nullptr ? 0 : held_->rows.size(); }

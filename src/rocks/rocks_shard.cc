@@ -323,16 +323,19 @@ bool RocksShard::DeleteFew(const Mutation& range, rocksdb::WriteBatch* batch) co
 rocksdb::WriteBatch RocksShard::BatchOf(const std::vector<Mutation>& mutations) const {
   std::size_t bytes = 64;
   for (const Mutation& mutation : mutations) {
-    bytes += kRecordOverhead + mutation.key.size() + mutation.value.size();
+    bytes += kRecordOverhead + mutation.key.size() + mutation.value_bytes();
   }
   rocksdb::WriteBatch batch(bytes);
   rocksdb::Status added;
   for (const Mutation& mutation : mutations) {
     if (!added.ok()) break;
     switch (mutation.kind) {
-      case Mutation::Kind::kPut:
-        added = batch.Put(place_.family, mutation.key, mutation.value);
+      case Mutation::Kind::kPut: {
+        const rocksdb::Slice key(mutation.key);
+        const rocksdb::Slice value[] = {mutation.value, mutation.borrowed};
+        added = batch.Put(place_.family, {&key, 1}, {value, std::size(value)});
         break;
+      }
       case Mutation::Kind::kDelete: added = batch.Delete(place_.family, mutation.key); break;
       case Mutation::Kind::kDeleteRange:
         if (IsFirstIn(mutation, mutations) && DeleteFew(mutation, &batch)) break;
@@ -380,7 +383,7 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   const std::size_t room = place_.flushes->recent_bytes_max() * recent_share_ / 100;
   const std::size_t bytes = RecentWrites::BytesOf(mutations);
   const bool are_small = bytes <= room && std::ranges::none_of(mutations, [](const Mutation& one) {
-                           return IsRange(one) || one.value.size() > kRecentValueBytesMax;
+                           return IsRange(one) || one.value_bytes() > kRecentValueBytesMax;
                          });
   if (!are_small || recent_.bytes() + bytes > room) {
     if (!may_wait && recent_.size() > kDrainOnLoopMax) {
@@ -396,7 +399,7 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   }
   std::size_t applied_bytes = 0;
   for (const Mutation& one : mutations) {
-    applied_bytes += kMemtableOverhead + one.key.size() + one.value.size();
+    applied_bytes += kMemtableOverhead + one.key.size() + one.value_bytes();
   }
   CountUnflushed(static_cast<std::int64_t>(applied_bytes));
   return {};

@@ -56,14 +56,15 @@ void RowCache::Offer(std::string_view key, std::string_view value, Moment moment
   if (offers_.fetch_add(1, std::memory_order_relaxed) % kOffersPerEntry != 0) return;
   const std::lock_guard lock(mutex_);
   if (moment % 2 != 0 || moment != now()) return;  // It may be another by now.
-  Insert(key, value);
+  Insert(key, std::string(value));
   used_.store(true, std::memory_order_relaxed);
 }
 
-void RowCache::Insert(std::string_view key, std::string_view value) {
+void RowCache::Insert(std::string_view key, std::string value) {
+  const std::size_t bytes = key.size() + value.size() + kOverheadBytes;
   // Without a handle it always succeeds: where there is no room, the value is deleted at once.
-  static_cast<void>(cache_->Insert(CacheKey(id_, key).slice(), new std::string(value),
-                                   key.size() + value.size() + kOverheadBytes, &DeleteValue));
+  static_cast<void>(cache_->Insert(CacheKey(id_, key).slice(), new std::string(std::move(value)),
+                                   bytes, &DeleteValue));
 }
 
 RowCache::Writing::Writing(RowCache* cache, const std::vector<storage::Mutation>& mutations)
@@ -99,8 +100,9 @@ RowCache::Writing::~Writing() {
     if (!done_) break;
     // In their order: the last one of a key counts.
     const storage::Mutation& mutation = mutations_[i];
-    if (mutation.kind == storage::Mutation::Kind::kPut && mutation.value.size() <= kValueBytesMax) {
-      cache_->Insert(mutation.key, mutation.value);
+    if (mutation.kind == storage::Mutation::Kind::kPut &&
+        mutation.value_bytes() <= kValueBytesMax) {
+      cache_->Insert(mutation.key, mutation.WholeValue());
     } else {
       cache_->cache_->Erase(CacheKey(cache_->id_, mutation.key).slice());
     }

@@ -56,7 +56,7 @@ class RowCache {
   };
 
  private:
-  void Insert(std::string_view key, std::string_view value);
+  void Insert(std::string_view key, std::string value);
 
   const std::shared_ptr<rocksdb::Cache> cache_;
   /// Begins all keys of this replica. Another one, and all its rows are forgotten.

@@ -328,8 +328,8 @@ class MemoryShardData : public storage::ShardData {
 
  private:
   void Record(const Mutation& mutation) {
-    now_.Change(mutation);
-    unflushed_.push_back(mutation);
+    now_.Change(
+        unflushed_.emplace_back(Mutation{mutation.kind, mutation.key, mutation.WholeValue()}));
   }
 
   [[nodiscard]] std::vector<Mutation> Unwritten() const {

@@ -67,6 +67,7 @@ struct Value {
   /// Points into the raw value.
   std::string_view user;
 };
+/// `user` stands last, as it is: more of it may be appended.
 std::string EncodeValue(LogIndex version, std::string_view user, ShardTime expires_at = {});
 /// kCorruption when it is too short or has version 0, kUnsupported for a flag of a newer release.
 Result<Value> DecodeValue(std::string_view raw_value);

@@ -34,6 +34,18 @@ struct Mutation {
   Kind kind = Kind::kPut;
   std::string key;
   std::string value;
+  /// Of a put: its value goes on with these bytes, which are somebody else's. Who is given the
+  /// mutation reads them only during that call.
+  std::string_view borrowed = {};
+
+  /// Both parts together.
+  [[nodiscard]] std::size_t value_bytes() const { return value.size() + borrowed.size(); }
+  [[nodiscard]] std::string WholeValue() const {
+    std::string whole;
+    whole.reserve(value_bytes());
+    whole.append(value).append(borrowed);
+    return whole;
+  }
 };
 
 /// How far a read may go for its bytes.
@@ -90,7 +102,7 @@ class MemoryState {
   virtual ~MemoryState() = default;
   /// The mutations of an Apply are in the data: what was staged with them holds.
   virtual void Commit() = 0;
-  /// What has changed since MarkWritten().
+  /// What has changed since MarkWritten(). They borrow nothing.
   [[nodiscard]] virtual std::vector<Mutation> Unwritten() const = 0;
   virtual void MarkWritten() = 0;
 };

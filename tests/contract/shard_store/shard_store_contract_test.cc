@@ -114,6 +114,24 @@ TEST_P(ShardStoreContract, StateInMemoryIsWrittenWithTheDataThatItBelongsTo) {
   EXPECT_EQ(Get(*data, "count"), "3");
 }
 
+// Small and large ones, of keys that are read often: a store may keep each in another place.
+TEST_P(ShardStoreContract, BorrowedBytesArePartOfTheValueAndAreNotKept) {
+  auto data = Open(kFirst);
+  std::uint64_t index = 0;
+  for (const std::size_t bytes : {0U, 100U, 100U, 3000U, 3000U, 200'000U, 100U}) {
+    std::string lent(bytes, static_cast<char>('a' + ++index));
+    const std::string whole = "own" + lent;
+    ASSERT_TRUE(data->Apply({{Mutation::Kind::kPut, "key", "own", lent}}, At(index), true).ok());
+    std::ranges::fill(lent, '?');
+    EXPECT_EQ(Get(*data, "key"), whole);
+    ASSERT_TRUE(data->Flush().ok());
+    for (int read = 0; read < 20; ++read) EXPECT_EQ(Get(*data, "key"), whole);
+  }
+  data.reset();
+  Crash();
+  EXPECT_EQ(Get(*Open(kFirst), "key"), "own" + std::string(100, 'h'));
+}
+
 // [log.last-batch]: whoever flushes, and whenever, a crash leaves data, mark and state of one
 // moment.
 TEST_P(ShardStoreContract, ACrashLeavesDataAndTheirMarksOfOneMoment) {
