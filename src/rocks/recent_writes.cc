@@ -21,11 +21,12 @@ void RecentWrites::Add(const std::vector<storage::Mutation>& mutations) {
   for (const storage::Mutation& one : mutations) {
     char* const key =
         static_cast<char*>(held_->memory.allocate(one.key.size() + one.value_bytes(), 1));
-    char* const value = std::ranges::copy(one.key, key).out;
     Row& row = held_->rows.emplace_back();
-    row.key = {key, one.key.size()};
+    row.key = {key, one.key.copy(key, one.key.size())};
     if (one.kind != storage::Mutation::Kind::kPut) continue;
-    std::ranges::copy(one.borrowed, std::ranges::copy(one.value, value).out);
+    char* const value = key + one.key.size();
+    one.value.copy(value, one.value.size());
+    one.borrowed.copy(value + one.value.size(), one.borrowed.size());
     row.value.emplace(value, one.value_bytes());
   }
   held_->bytes += BytesOf(mutations);
