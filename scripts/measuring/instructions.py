@@ -6,9 +6,11 @@ import subprocess
 
 from .cluster import Cluster, Output, Running, Until
 
-# So many requests begin together, once a second. In a closed loop the machine's speed would decide how many there are,
-# and how many share a turn: counts of one binary then differ by more than a tenth.
-BURSTS = {"put": 512, "get": 2048}
+# Requests a second, and how many begin together. In a closed loop the machine's speed would decide how many there are,
+# and how many share a turn: counts of one binary then differ by more than a tenth. Larger bursts let it decide, too:
+# gets wait for a turn after 64 KiB of answers, and a put costs more where its session has many outcomes.
+RATES = {"put": 512, "get": 2048}
+BURSTS = {"put": 128, "get": 256}
 
 
 class CountedCluster(Cluster):
@@ -50,9 +52,9 @@ class CountedCluster(Cluster):
 
     def Bursts(self, kind):
         """Returns how many requests there were."""
-        size = BURSTS[kind]
-        return self.Bench(kind, "--keys=1000", "--phase=run", "--seconds=12s", "--timeout=30s", f"--burst={size}",
-                          f"--rate={size}", f"--outstanding={16 * size}")["answered"]
+        rate = RATES[kind]
+        return self.Bench(kind, "--keys=1000", "--phase=run", "--seconds=12s", "--timeout=30s", f"--burst={BURSTS[kind]}",
+                          f"--rate={rate}", f"--outstanding={16 * rate}")["answered"]
 
     def Settle(self):
         """Writes go to RocksDB late, in lumps (decision 0032). To verify, every replica has to catch up on that."""
