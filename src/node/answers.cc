@@ -182,7 +182,7 @@ void Node::FillStatus(proto::NodeStatus* status) const {
   count("requests_denied", denials_.total());
   count("leader_changes", role_news_.taken_total());
   std::uint64_t elections_lost = 0;
-  for (const auto& cell : replicas_.loops().cells()) elections_lost += cell->elections_lost();
+  for (const auto& cell : replicas_.loops().cells()) elections_lost += cell.elections_lost();
   count("elections_lost", elections_lost);
   using Batching = ShardLoop::Batching;
   for (const auto& [name, member] : {std::pair("log_writes", &Batching::log_writes),

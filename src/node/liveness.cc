@@ -241,8 +241,8 @@ void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
 }
 
 bool Liveness::IsCredibleTerm(ShardId shard, Term term) const {
-  const std::size_t i = shard.value();
-  return i >= services_.cells->size() || IsCredible((*services_.cells)[i]->term(), term);
+  const replica::LivenessCell* cell = services_.cells->Find(shard);
+  return cell == nullptr || IsCredible(cell->term(), term);
 }
 
 void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& ack) {
@@ -322,30 +322,39 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
     services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
     return;
   }
-  const std::vector<bool> hanging = HangingLoops(now);
-  auto named = std::make_shared<LedShards>();
-  for (const auto& [shard, term] : *peer->their_list) {
-    const replica::LivenessCell* cell =
-        shard.value() < services_.cells->size() ? (*services_.cells)[shard.value()].get() : nullptr;
-    const ReplicaId hosted = cell == nullptr ? ReplicaId() : cell->replica();
-    const bool present = hosted != ReplicaId();
-    if (present && !hanging[LoopOf(shard)] && cell->Follows(term, from.node)) continue;
-    named->emplace_back(shard, present ? cell->term() : Term());
-    proto::NotFollowed* name = ack->add_not_followed();
-    name->set_shard(shard.value());
-    name->set_term(named->back().second.value());
-    name->set_replica(hosted.value());
-  }
+  const List named = NameNotFollowed(peer, now, ack);
   if (named->empty() && options_.interval <= std::chrono::milliseconds(heartbeat.hold_max_ms())) {
     peer->held_ack = std::move(message);
     peer->held_at = now;
   } else {
     services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
   }
-  LedShardsPtr not_followed = named->empty() ? Nobody() : std::move(named);
-  OnLoops([node = from.node, list = peer->their_list, not_followed](ShardLoop& loop) {
-    loop.OnHeartbeat(node, list, not_followed);
+  OnLoops([node = from.node, list = peer->their_list, named](ShardLoop& loop) {
+    loop.OnHeartbeat(node, list, named);
   });
+}
+
+Liveness::List Liveness::NameNotFollowed(Peer* peer, MonotonicTime now,
+                                         proto::HeartbeatAck* ack) const {
+  const std::vector<bool> hanging = HangingLoops(now);
+  // While no mark changes, a heartbeat costs the same for any number of shards.
+  std::pair look(peer->their_list, services_.cells->changes());
+  if (look == peer->all_followed && std::ranges::count(hanging, true) == 0) return Nobody();
+  auto named = std::make_shared<LedShards>();
+  for (const auto& [shard, term] : *peer->their_list) {
+    const replica::LivenessCell* cell = services_.cells->Find(shard);
+    const ReplicaId hosted = cell == nullptr ? ReplicaId() : cell->replica();
+    const bool present = hosted != ReplicaId();
+    if (present && !hanging[LoopOf(shard)] && cell->Follows(term, peer->node)) continue;
+    named->emplace_back(shard, present ? cell->term() : Term());
+    proto::NotFollowed* name = ack->add_not_followed();
+    name->set_shard(shard.value());
+    name->set_term(named->back().second.value());
+    name->set_replica(hosted.value());
+  }
+  if (!named->empty()) return named;
+  peer->all_followed = std::move(look);
+  return Nobody();
 }
 
 void Liveness::TakeList(Peer* peer, const env::PeerIdentity& from,

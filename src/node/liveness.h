@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -39,8 +40,8 @@ class Liveness {
   struct Services {
     env::Loop* control;
     env::Transport* transport;
-    /// By shard id. Outlives this.
-    const std::vector<std::unique_ptr<replica::LivenessCell>>* cells;
+    /// Outlives this.
+    const replica::LivenessCells* cells;
     /// shard -> its loop: shard modulo their number.
     std::vector<ShardLoop*> loops;
     storage::LogStore* log;
@@ -123,6 +124,8 @@ class Liveness {
     BootNumber their_boot;
     std::uint64_t their_version = 0;
     List their_list = std::make_shared<LedShards>();
+    /// The list of which every shard was followed, and LivenessCells::changes() before that look.
+    std::pair<List, std::uint64_t> all_followed;
     /// The answer to its newest heartbeat, while it waits for ours, and since when.
     std::optional<proto::PeerMessage> held_ack;
     MonotonicTime held_at = kNever;
@@ -163,6 +166,8 @@ class Liveness {
   [[nodiscard]] std::size_t LoopOf(ShardId shard) const {
     return shard.value() % services_.loops.size();
   }
+  /// Those of the peer's list that are not followed, which are also named in `ack`.
+  List NameNotFollowed(Peer* peer, MonotonicTime now, proto::HeartbeatAck* ack) const;
   void TakeList(Peer* peer, const env::PeerIdentity& from, const proto::Heartbeat& heartbeat);
   /// Runs the call on every shard loop.
   void OnLoops(const std::function<void(ShardLoop&)>& call);

@@ -16,14 +16,10 @@ namespace ringfort::node {
 /// Fixed once the node has begun; read by all threads from then on.
 class LoopSet {
  public:
-  using Cells = std::vector<std::unique_ptr<replica::LivenessCell>>;
-
   void Add(std::unique_ptr<ShardLoop> loop) { loops_.push_back(std::move(loop)); }
   /// For so many shards and the meta group, which is the last.
   void MakeCells(std::uint32_t shards) {
-    for (std::uint32_t i = 0; i <= shards; ++i) {
-      cells_.push_back(std::make_unique<replica::LivenessCell>());
-    }
+    for (std::uint32_t i = 0; i <= shards; ++i) cells_->Add();
   }
 
   [[nodiscard]] std::size_t size() const { return loops_.size(); }
@@ -36,20 +32,29 @@ class LoopSet {
     return all;
   }
 
-  [[nodiscard]] const Cells& cells() const { return cells_; }
-  [[nodiscard]] bool Has(ShardId shard) const { return shard.value() < cells_.size(); }
+  /// Grows with each write to the log and each message of Raft.
+  [[nodiscard]] std::uint64_t CountWork() const {
+    std::uint64_t count = 0;
+    for (const auto& loop : loops_) {
+      count += loop->batching().log_writes + loop->batching().raft_messages;
+    }
+    return count;
+  }
+
+  [[nodiscard]] const replica::LivenessCells& cells() const { return *cells_; }
+  [[nodiscard]] bool Has(ShardId shard) const { return shard.value() < cells_->size(); }
   [[nodiscard]] replica::LivenessCell& CellOf(ShardId shard) const {
-    return *cells_[shard.value()];
+    return (*cells_)[shard.value()];
   }
   /// How many there are without the meta group.
   [[nodiscard]] std::uint32_t shards() const {
-    return cells_.empty() ? 0 : static_cast<std::uint32_t>(cells_.size() - 1);
+    return cells_->size() == 0 ? 0 : static_cast<std::uint32_t>(cells_->size() - 1);
   }
   [[nodiscard]] ShardId meta_shard() const { return ShardId(shards()); }
 
  private:
   std::vector<std::unique_ptr<ShardLoop>> loops_;
-  Cells cells_;
+  const std::unique_ptr<replica::LivenessCells> cells_ = std::make_unique<replica::LivenessCells>();
 };
 
 }  // namespace ringfort::node

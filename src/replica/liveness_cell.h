@@ -2,7 +2,9 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 
 #include "base/ids.h"
 
@@ -16,11 +18,15 @@ namespace ringfort::replica {
 /// other.
 class LivenessCell {
  public:
+  /// `changes`, unless null, grows after each change of what is followed, and by which replica.
+  explicit LivenessCell(std::atomic<std::uint64_t>* changes = nullptr) : changes_(changes) {}
+
   /// The term in which the replica follows `primary`, a node; term 0: it follows nobody.
   void Publish(Term term, NodeId primary) {
     follows_term_.store(0);
     follows_node_.store(primary.value());
     follows_term_.store(term.value());
+    CountChange();
   }
   [[nodiscard]] bool Follows(Term term, NodeId primary) const {
     return term.value() != 0 && follows_term_.load() == term.value() &&
@@ -28,7 +34,10 @@ class LivenessCell {
   }
 
   /// This node's replica of the shard; 0: it has none.
-  void PublishReplica(ReplicaId id) { replica_.store(id.value()); }
+  void PublishReplica(ReplicaId id) {
+    replica_.store(id.value());
+    CountChange();
+  }
   [[nodiscard]] ReplicaId replica() const { return ReplicaId(replica_.load()); }
 
   /// The replica's current term, for a primary that is behind it. Never decreases.
@@ -46,12 +55,41 @@ class LivenessCell {
   }
 
  private:
+  void CountChange() {
+    if (changes_ != nullptr) changes_->fetch_add(1);
+  }
+
+  std::atomic<std::uint64_t>* const changes_;
   std::atomic<std::uint32_t> replica_{0};
   std::atomic<std::uint64_t> follows_term_{0};
   std::atomic<std::uint32_t> follows_node_{0};
   std::atomic<std::uint64_t> term_{0};
   std::atomic<std::uint32_t> primary_{0};
   std::atomic<std::uint64_t> elections_lost_{0};
+};
+
+/// The cells of a node, by shard id. Made before other threads look at them.
+class LivenessCells {
+ public:
+  void Add() { cells_.emplace_back(&changes_); }
+
+  [[nodiscard]] std::size_t size() const { return cells_.size(); }
+  [[nodiscard]] LivenessCell& operator[](std::size_t shard) { return cells_[shard]; }
+  /// Null: there is no such shard.
+  [[nodiscard]] const LivenessCell* Find(ShardId shard) const {
+    return shard.value() < cells_.size() ? &cells_[shard.value()] : nullptr;
+  }
+  [[nodiscard]] auto begin() const { return cells_.begin(); }
+  [[nodiscard]] auto end() const { return cells_.end(); }
+
+  /// Who has read this number, then some marks, and now reads the same number again, has read those
+  /// marks again as far as [liveness.mark-first] goes: a replica that has changed its mark
+  /// meanwhile has not yet read what was promised.
+  [[nodiscard]] std::uint64_t changes() const { return changes_.load(); }
+
+ private:
+  std::atomic<std::uint64_t> changes_{0};
+  std::deque<LivenessCell> cells_;
 };
 
 }  // namespace ringfort::replica

@@ -10,6 +10,7 @@
 
 #include "tests/sim/checkers/commit_rule.h"
 #include "tests/sim/checkers/election_safety.h"
+#include "tests/sim/checkers/heartbeat_reports.h"
 #include "tests/sim/checkers/leader_completeness.h"
 #include "tests/sim/checkers/link_order.h"
 #include "tests/sim/checkers/log_matching.h"
@@ -87,6 +88,29 @@ class CheckersTest : public testing::Test {
   CommitRule commits_{complain_, log_of_, &elections_};
   LeaderCompleteness leaders_{complain_, log_of_, &elections_, &commits_};
 };
+
+TEST_F(CheckersTest, AnAcknowledgementThatHidesALaterTerm) {
+  HeartbeatReports reports(complain_, log_of_);
+  proto::Heartbeat heartbeat;
+  heartbeat.set_has_list(true);
+  proto::LedShard* led = heartbeat.add_leads();
+  led->set_shard(kShard.value());
+  led->set_term(1);
+  proto::HeartbeatAck ack;
+  reports.OnHeartbeat(kA, kB, heartbeat);
+  storage::LogUpdate voted;
+  voted.hard_state = raft::HardState{Term(2), ReplicaId(3), false, ReplicaId(2)};
+  Store(kB, voted);
+  reports.OnAck(kB, kA, ack);  // It may have been made before the vote, and held.
+  heartbeat.Clear();           // The list stands.
+  ack.add_not_followed()->set_shard(kShard.value());
+  reports.OnHeartbeat(kA, kB, heartbeat);
+  reports.OnAck(kB, kA, ack);
+  EXPECT_THAT(said_, IsEmpty());
+  reports.OnHeartbeat(kA, kB, heartbeat);
+  reports.OnAck(kB, kA, {});
+  EXPECT_THAT(said_, ElementsAre(HasSubstr("node 2 has left term 1 of shard 4")));
+}
 
 TEST_F(CheckersTest, TwoPrimariesAndTwoVotesInATerm) {
   elections_.OnLeads(kA, kShard, Term(1));

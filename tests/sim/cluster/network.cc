@@ -265,7 +265,7 @@ void Network::SuspectIfStuck(Wire* wire) {
 
 bool Network::Send(NodeId from, NodeId to, env::Lane lane, std::optional<env::DialNumber> dial,
                    std::string message) {
-  sniffer_(from, message);
+  sniffer_(from, to, message);
   if (message.size() > limits::kFrameMax - wire::kFrameHeaderBytes) {
     complain_("frames", "node " + std::to_string(from.value()) + " sends a message of " +
                             std::to_string(message.size()) + " bytes, which no frame carries");

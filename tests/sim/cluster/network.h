@@ -40,7 +40,7 @@ class Network {
     std::vector<env::PeerIdentity> seen;
   };
   /// Sees every message that is sent, before it can be lost.
-  using Sniffer = std::function<void(NodeId from, std::string_view message)>;
+  using Sniffer = std::function<void(NodeId from, NodeId to, std::string_view message)>;
 
   Network(Events* events, Random random, Sniffer sniffer, Complain complain);
 

@@ -9,16 +9,22 @@ namespace ringfort::sim {
 Watch::Watch(const Complain& complain, const LogOf& log_of)
     : elections_(complain),
       said_(complain, log_of),
+      reports_(complain, log_of),
       logs_(complain, log_of),
       commits_(complain, log_of, &elections_),
       leaders_(complain, log_of, &elections_, &commits_),
       states_(complain, log_of) {}
 
-void Watch::OnMessage(NodeId from, std::string_view message) {
+void Watch::OnMessage(NodeId from, const env::PeerIdentity& to, std::string_view message) {
   proto::PeerMessage peer;
   RF_CHECK(peer.ParseFromArray(message.data(), static_cast<int>(message.size())));
   for (const proto::LedShard& led : peer.heartbeat().leads()) {
     elections_.OnLeads(from, ShardId(led.shard()), Term(led.term()));
+  }
+  if (to.node != NodeId() && peer.has_heartbeat()) {
+    reports_.OnHeartbeat(from, to.node, peer.heartbeat());
+  } else if (peer.has_heartbeat_ack() && peer.heartbeat_ack().boot() == to.boot.value()) {
+    reports_.OnAck(from, to.node, peer.heartbeat_ack());
   }
   if (peer.has_map_answer()) {
     proto::ClusterMap map;
@@ -66,6 +72,7 @@ void Watch::OnApplied(NodeId node, ShardId shard, storage::Applied before, stora
 
 void Watch::OnCrash(NodeId node, const MemoryLogStore& log) {
   said_.OnCrash(node);
+  reports_.OnCrash(node);
   for (const storage::LogUpdate& update : log.SyncedEntries()) commits_.OnSynced(node, update);
 }
 

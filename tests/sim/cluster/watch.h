@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <string_view>
 
+#include "env/transport.h"
 #include "storage/log_store.h"
 #include "storage/shard_store.h"
 #include "tests/sim/checkers/commit_rule.h"
 #include "tests/sim/checkers/complain.h"
 #include "tests/sim/checkers/election_safety.h"
+#include "tests/sim/checkers/heartbeat_reports.h"
 #include "tests/sim/checkers/leader_completeness.h"
 #include "tests/sim/checkers/log_matching.h"
 #include "tests/sim/checkers/said_is_stored.h"
@@ -22,8 +24,9 @@ class Watch {
  public:
   Watch(const Complain& complain, const LogOf& log_of);
 
-  /// A node sends a message, before it can be lost.
-  void OnMessage(NodeId from, std::string_view message);
+  /// A node sends a message, before it can be lost. `to`: the newest process of its receiver; node
+  /// 0 where there is no such machine.
+  void OnMessage(NodeId from, const env::PeerIdentity& to, std::string_view message);
   /// A node's log has written, or synced, the update.
   void OnLog(NodeId node, const storage::LogUpdate& update, bool synced);
   void OnApplied(NodeId node, ShardId shard, storage::Applied before, storage::Applied now);
@@ -40,6 +43,7 @@ class Watch {
  private:
   ElectionSafety elections_;
   SaidIsStored said_;
+  HeartbeatReports reports_;
   LogMatching logs_;
   CommitRule commits_;
   LeaderCompleteness leaders_;

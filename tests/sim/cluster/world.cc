@@ -71,8 +71,11 @@ World::World(const WorldOptions& options)
           [this](NodeId node) -> const MemoryLogStore& { return nodes_[node.value() - 1]->log(); }),
       network_(
           &events_, random_.Fork(),
-          [this](NodeId from, std::string_view message) {
-            watch_.OnMessage(from, message);
+          [this](NodeId from, NodeId to, std::string_view message) {
+            const bool exists = to.value() - 1 < nodes_.size();
+            watch_.OnMessage(from,
+                             exists ? nodes_[to.value() - 1]->newest_start() : env::PeerIdentity(),
+                             message);
             if (hostile_ != nullptr) hostile_->Overhear(message);
           },
           [this](std::string_view checker, const std::string& what) { Complain(checker, what); }) {

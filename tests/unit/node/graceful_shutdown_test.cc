@@ -63,7 +63,7 @@ class GracefulShutdownTest : public testing::Test {
   LoneLoop world_;
   HandLoop& loop_ = world_.loop();
   ScriptedLog log_;
-  std::vector<std::unique_ptr<replica::LivenessCell>> cells_;
+  replica::LivenessCells cells_;
   StoppedWallClock wall_;
   Liveness liveness_{LivenessOptions(),
                      NodeId(1),

@@ -49,8 +49,8 @@ class LivenessTest : public testing::Test {
       shard_loop->Start();
       loops.push_back(shard_loop.get());
     }
-    for (int i = 0; i < 6; ++i) cells_.push_back(std::make_unique<replica::LivenessCell>());
-    for (int i = 0; i < 5; ++i) cells_[static_cast<std::size_t>(i)]->PublishReplica(ReplicaId(7));
+    for (int i = 0; i < 6; ++i) cells_.Add();
+    for (int i = 0; i < 5; ++i) cells_[static_cast<std::size_t>(i)].PublishReplica(ReplicaId(7));
     liveness_ = std::make_unique<Liveness>(
         LivenessOptions{.longest_promise = 1s}, NodeId(1), BootNumber(kOwnBoot),
         Liveness::Services{&loop_, &transport_, &cells_, loops, &log_, 600ms,
@@ -118,20 +118,20 @@ class LivenessTest : public testing::Test {
   storage::DiskRoom room_ = storage::DiskRoom::kEnough;
   StoppedWallClock wall_;
   std::unique_ptr<ShardLoop> shard_loops_[2];
-  std::vector<std::unique_ptr<replica::LivenessCell>> cells_;
+  replica::LivenessCells cells_;
   std::unique_ptr<Liveness> liveness_;
 };
 
 // The following side.
 
 TEST_F(LivenessTest, NamesWhatItDoesNotFollowInExactlyThatTerm) {
-  cells_[0]->Publish(Term(4), NodeId(2));
-  cells_[0]->PublishTerm(Term(4));
-  cells_[1]->Publish(Term(4), NodeId(3));  // Another primary.
-  cells_[1]->PublishTerm(Term(4));
-  cells_[2]->Publish(Term(3), NodeId(2));  // Another term.
-  cells_[2]->PublishTerm(Term(6));
-  cells_[3]->PublishTerm(Term(5));  // Voted meanwhile: follows nobody.
+  cells_[0].Publish(Term(4), NodeId(2));
+  cells_[0].PublishTerm(Term(4));
+  cells_[1].Publish(Term(4), NodeId(3));  // Another primary.
+  cells_[1].PublishTerm(Term(4));
+  cells_[2].Publish(Term(3), NodeId(2));  // Another term.
+  cells_[2].PublishTerm(Term(6));
+  cells_[3].PublishTerm(Term(5));  // Voted meanwhile: follows nobody.
   const auto ack = Answer(Beat(1, 1, Leads{{0, 4}, {1, 4}, {2, 4}, {3, 4}, {5, 4}, {99, 4}}));
   EXPECT_EQ(ack.not_followed(2).replica(), 7U);
   EXPECT_EQ(ack.not_followed(3).replica(), 0U) << "there is no replica of shard 5";
@@ -141,11 +141,32 @@ TEST_F(LivenessTest, NamesWhatItDoesNotFollowInExactlyThatTerm) {
 }
 
 TEST_F(LivenessTest, TheListIsRememberedByItsVersion) {
-  cells_[0]->Publish(Term(4), NodeId(2));
+  cells_[0].Publish(Term(4), NodeId(2));
   EXPECT_THAT(Named(Answer(Beat(1, 7, Leads{{0, 4}, {1, 4}}))), ElementsAre(Pair(1, 0)));
   const auto again = Answer(Beat(2, 7));
   EXPECT_FALSE(again.needs_list());
   EXPECT_THAT(Named(again), ElementsAre(Pair(1, 0)));
+}
+
+// That all are followed is remembered, and must not outlive anything that it rests on.
+TEST_F(LivenessTest, NamesAShardThatWasFollowedAtTheHeartbeatBefore) {
+  std::uint64_t sequence = 0;
+  std::uint64_t version = 0;
+  const auto follow = [&] {
+    cells_[0].PublishReplica(ReplicaId(7));
+    cells_[0].Publish(Term(4), NodeId(2));
+    EXPECT_THAT(Named(Answer(Beat(++sequence, ++version, Leads{{0, 4}}))), IsEmpty());
+    EXPECT_THAT(Named(Answer(Beat(++sequence, version))), IsEmpty());
+  };
+  follow();
+  cells_[0].Publish(Term(), NodeId());
+  EXPECT_THAT(Named(Answer(Beat(++sequence, version))), SizeIs(1)) << "it has voted";
+  follow();
+  cells_[0].PublishReplica(ReplicaId());
+  EXPECT_THAT(Named(Answer(Beat(++sequence, version))), SizeIs(1)) << "it is gone";
+  follow();
+  EXPECT_THAT(Named(Answer(Beat(++sequence, ++version, Leads{{0, 5}}))), SizeIs(1))
+      << "another term is listed";
 }
 
 TEST_F(LivenessTest, AsksForAListThatItDoesNotHave) {
@@ -178,7 +199,7 @@ TEST_F(LivenessTest, PromisesOnlyGrowAndAreEachNodesOwn) {
 }
 
 TEST_F(LivenessTest, AStalledDiskNamesAll) {
-  cells_[0]->Publish(Term(4), NodeId(2));
+  cells_[0].Publish(Term(4), NodeId(2));
   log_.stalled_now = 601ms;
   EXPECT_THAT(Named(Answer(Beat(1, 1, Leads{{0, 4}}))), ElementsAre(Pair(0, 0)));
   log_.stalled_now = 600ms;
@@ -186,7 +207,7 @@ TEST_F(LivenessTest, AStalledDiskNamesAll) {
 }
 
 TEST_F(LivenessTest, AHangingLoopNamesItsShards) {
-  cells_[0]->Publish(Term(4), NodeId(2));
+  cells_[0].Publish(Term(4), NodeId(2));
   EXPECT_THAT(Named(Answer(Beat(1, 1, Leads{{0, 4}}))), IsEmpty());
   loop_.Hang(301ms);
   EXPECT_THAT(Named(Answer(Beat(2, 1))), ElementsAre(Pair(0, 0)));
@@ -223,7 +244,7 @@ TEST_F(LivenessTest, GoneNeverShortensAPromise) {
 // A message of the process before, from a connection that is read late, must not undo its
 // successor's list.
 TEST_F(LivenessTest, AnOldBootsListDoesNotReplaceItsSuccessors) {
-  cells_[0]->Publish(Term(6), NodeId(2));
+  cells_[0].Publish(Term(6), NodeId(2));
   Answer(Beat(1, 1, Leads{{0, 6}}), Peer(2, 5));
   liveness_->OnHeartbeat(Peer(2, 4), Beat(70, 1, Leads{}));
   transport_.sent.clear();
@@ -235,7 +256,7 @@ TEST_F(LivenessTest, AnOldBootsListDoesNotReplaceItsSuccessors) {
 // The run: a directory was wiped and counts its boots anew. A heartbeat of the one before, read
 // late, must not make the new one's look older for ever.
 TEST_F(LivenessTest, AnotherDirectorysLateHeartbeatIsNotHeard) {
-  cells_[0]->Publish(Term(6), NodeId(2));
+  cells_[0].Publish(Term(6), NodeId(2));
   liveness_->OnConnected(Peer(2, /*boot=*/40));
   Answer(Beat(1, 1, Leads{{0, 6}}), Peer(2, 40));
   liveness_->OnConnected(Peer(2, 1, /*directory=*/8));
@@ -392,7 +413,7 @@ TEST_F(LivenessTest, TellsOfTheRoomOnItsDisksAndHearsOfTheirs) {
 // [liveness.held-ack]
 TEST_F(LivenessTest, AnAnswerWithoutNewsTravelsWithTheNextHeartbeat) {
   liveness_->Start();
-  cells_[0]->Publish(Term(4), NodeId(2));
+  cells_[0].Publish(Term(4), NodeId(2));
   Answer(Beat(1, 1, Leads{{0, 4}}));
   proto::Heartbeat patient = Beat(2, 1);
   patient.set_hold_max_ms(50);
@@ -406,12 +427,12 @@ TEST_F(LivenessTest, AnAnswerWithoutNewsTravelsWithTheNextHeartbeat) {
   EXPECT_EQ(acks[0].message.heartbeat_ack().held_us(), 30'000U);
 
   liveness_->OnHeartbeat(Peer(2), patient);
-  cells_[0]->Publish(Term(), NodeId());
+  cells_[0].Publish(Term(), NodeId());
   EXPECT_THAT(Named(Answer(patient)), SizeIs(1)) << "news does not wait";
   loop_.Pass(50ms);
   EXPECT_THAT(transport_.Take(Kind::kHeartbeatAck), IsEmpty()) << "nor does older follow it";
 
-  cells_[0]->Publish(Term(4), NodeId(2));
+  cells_[0].Publish(Term(4), NodeId(2));
   liveness_->OnHeartbeat(Peer(2), patient);
   liveness_->OnConnected(Peer(2));
   loop_.Pass(50ms);
