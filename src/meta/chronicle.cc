@@ -23,7 +23,8 @@ std::vector<std::string> Chronicle::Look(const ring::ClusterMap& map, const Repo
                                          MonotonicTime since, MonotonicTime now) {
   for (const ring::NodeInfo& node : map.nodes) LookAtNode(node, reports, since, now);
   LookAtLinks(map, reports, now);
-  LookAtPrimaries(map, reports);
+  const std::pair heard(since, reports.shard_reports());
+  if (std::exchange(heard_of_shards_, heard) != heard) LookAtPrimaries(map, reports);
   if (lines_.size() > kLinesMax) {
     const std::size_t left_out = lines_.size() - kLinesMax;
     lines_.resize(kLinesMax);

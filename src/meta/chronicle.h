@@ -55,6 +55,8 @@ class Chronicle {
 
   std::map<NodeId, Node> nodes_;
   std::map<ShardId, NodeId> primaries_;
+  /// At the last look: since when reports were taken, and Reports::shard_reports().
+  std::pair<MonotonicTime, std::uint64_t> heard_of_shards_;
   /// Since when two nodes do not hear each other; the lower id first.
   std::map<Pair, MonotonicTime> cuts_;
   std::vector<std::string> lines_;

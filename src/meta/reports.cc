@@ -98,6 +98,7 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
       continue;
     }
     before = *std::move(news);
+    ++shard_reports_;
     changed_.insert(ShardId(led.shard()));
   }
   return true;

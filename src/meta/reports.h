@@ -107,6 +107,9 @@ class Reports {
   /// The shards of which something is new since the last call.
   std::set<ShardId> TakeChanged() { return std::exchange(changed_, {}); }
 
+  /// Grows whenever a primary says something of a shard.
+  [[nodiscard]] std::uint64_t shard_reports() const { return shard_reports_; }
+
   /// Null: it was never heard of.
   [[nodiscard]] const LastNodeReport* Of(NodeId node) const;
   /// Null: nobody says that it leads the shard.
@@ -126,6 +129,7 @@ class Reports {
   std::map<ShardId, LastShardReport> shards_;
   std::map<ShardId, std::uint64_t> epochs_;
   std::set<ShardId> changed_;
+  std::uint64_t shard_reports_ = 0;
 };
 
 }  // namespace ringfort::meta

@@ -65,9 +65,11 @@ void Node::Run() {
   replicas_.Run();
   StoreStarts(peers_.connected());  // With what changed in the identity.
   liveness_->Start();
-  log_compactor_.Start([this](std::function<void(LogCompactor::Shards)> then) {
-    replicas_.Collect(std::move(then));
-  });
+  log_compactor_.Start(
+      [this](std::function<void(LogCompactor::Shards)> then) {
+        replicas_.Collect(std::move(then));
+      },
+      [this] { return replicas_.loops().CountWork(); });
   map_.Start();
   waiting_for_.Set("");
   serving_.store(true, std::memory_order_release);

@@ -1,6 +1,7 @@
 #include "node/log_compactor.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace ringfort::node {
@@ -12,6 +13,7 @@ constexpr std::size_t kFlushesPerRound = 8;
 // Rounds of a full log follow on one another ten times as fast. A shard that still holds it back
 // after a flush will hardly gain by another one at once.
 constexpr int kRoundsPerFlush = 10;
+constexpr std::uint64_t kLooksPerRoundMax = 64;
 
 }  // namespace
 
@@ -23,8 +25,9 @@ LogCompactor::LogCompactor(LogCompactorOptions options, env::Loop* control, env:
       log_(log),
       on_fatal_(std::move(on_fatal)) {}
 
-void LogCompactor::Start(Collect collect) {
+void LogCompactor::Start(Collect collect, CountWork count_work) {
   collect_ = std::move(collect);
+  count_work_ = std::move(count_work);
   Look();
 }
 
@@ -35,7 +38,7 @@ void LogCompactor::Look() {
   const Duration pause =
       bytes > options_.log_bytes_max ? options_.interval / kRoundsPerFlush : options_.interval;
   auto again = [this, pause] { control_->RunAt(control_->Now() + pause, [this] { Look(); }); };
-  if (bytes <= options_.log_bytes_max / 2) {
+  if (!IsRoundDue(bytes)) {
     again();
     return;
   }
@@ -49,6 +52,15 @@ void LogCompactor::Look() {
       });
     });
   });
+}
+
+// Rounds never end: more can be cut after a late flush, or when a snapshot is waited for no longer.
+bool LogCompactor::IsRoundDue(std::size_t bytes) {
+  const std::pair seen(bytes, count_work_());
+  unchanged_looks_ = std::exchange(seen_, seen) == seen ? unchanged_looks_ + 1 : 0;
+  if (bytes <= options_.log_bytes_max / 2) return false;
+  return bytes > options_.log_bytes_max || std::has_single_bit(unchanged_looks_) ||
+         unchanged_looks_ % kLooksPerRoundMax == 0;
 }
 
 Status LogCompactor::FlushAndCompact(const Shards& shards) {

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -18,6 +20,8 @@
 namespace ringfort::node {
 
 struct LogCompactorOptions {
+  /// Between two rounds. A round reads a mark of every shard; so on an idle node whose log is
+  /// within its budget, the pause doubles, up to 64 intervals.
   Duration interval = std::chrono::seconds(1);
   /// Above half of this, logs are cut as far as no member needs them; above all of it, shards are
   /// flushed, and cut without regard to members that lag: those get a snapshot.
@@ -40,11 +44,16 @@ class LogCompactor {
   /// Finds all replicas of the node and hands them over, on the control loop.
   using Collect = std::function<void(std::function<void(Shards)>)>;
 
-  void Start(Collect collect);
+  /// Gives the same number for as long as no replica writes or sends anything.
+  using CountWork = std::function<std::uint64_t()>;
+
+  void Start(Collect collect, CountWork count_work);
   void Stop() { stopped_ = true; }
 
  private:
   void Look();
+  /// Of a look at a log of that size: whether it begins a round.
+  bool IsRoundDue(std::size_t bytes);
   /// On the pool.
   Status FlushAndCompact(const Shards& shards);
   /// What a flush did not free.
@@ -56,6 +65,11 @@ class LogCompactor {
   storage::LogStore* const log_;
   const std::function<void(const Status&)> on_fatal_;
   Collect collect_;
+  CountWork count_work_;
+  /// The log's size and the count of work at the last look; and how many in a row have found them
+  /// so.
+  std::pair<std::size_t, std::uint64_t> seen_;
+  std::uint64_t unchanged_looks_ = 0;
   // On the pool, where one round is at work at a time.
   /// For how many rounds each shard was flushed or written again while it held the oldest segment
   /// of a full log.

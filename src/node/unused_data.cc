@@ -26,7 +26,7 @@ void UnusedData::Start() {
       }
     });
   }
-  control_->RunAt(control_->Now() + kPause, [this] { Start(); });
+  control_->RunAt(NextMultiple(control_->Now(), kPause), [this] { Start(); });
 }
 
 }  // namespace ringfort::node

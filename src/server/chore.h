@@ -1,6 +1,7 @@
 // What a node does again and again beside its work.
 #pragma once
 
+#include <chrono>
 #include <utility>
 
 #include "base/time.h"
@@ -11,7 +12,7 @@ namespace ringfort::server {
 /// Destroyed after its loop and its pool have stopped.
 class Chore {
  public:
-  /// The task runs on the pool, each time `pause` after it ended before.
+  /// The task runs on the pool, each time `pause` after it ended before, or up to 50 ms less.
   Chore(Duration pause, env::Loop* loop, env::Executor* pool, env::Task task)
       : pause_(pause), loop_(loop), pool_(pool), task_(std::move(task)) {}
 
@@ -22,7 +23,8 @@ class Chore {
 
  private:
   void Later() {
-    loop_->RunAt(loop_->Now() + pause_, [this] {
+    constexpr Duration kStep = std::chrono::milliseconds(50);  // Due together with the heartbeats.
+    loop_->RunAt(NextMultiple(loop_->Now() + pause_ - kStep, kStep), [this] {
       pool_->Post([this] {
         task_();
         Start();

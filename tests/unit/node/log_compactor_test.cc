@@ -59,7 +59,7 @@ class LogCompactorTest : public testing::Test {
       data_.push_back(std::make_shared<CountedData>());
       kept.push_back({ShardId(i), data_.back(), &shard_loop_});
     }
-    compactor_.Start([kept](const auto& then) { then(kept); });
+    compactor_.Start([kept](const auto& then) { then(kept); }, [this] { return work_; });
   }
   std::vector<int> Flushes() const {
     std::vector<int> flushes;
@@ -74,6 +74,7 @@ class LogCompactorTest : public testing::Test {
       ShardLoopOptions(),
       {NodeId(1), &loop_, {}, &transport_, &log_, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}}};
   std::vector<Status> fatal_;
+  std::uint64_t work_ = 0;
   LogCompactor compactor_{LogCompactorOptions{1s, 1000}, &loop_, &loop_, &log_,
                           [this](const Status& status) { fatal_.push_back(status); }};
   std::vector<std::shared_ptr<CountedData>> data_;
@@ -92,6 +93,32 @@ TEST_F(LogCompactorTest, AHalfFullLogIsCutWithoutFlushing) {
   loop_.Pass(2500ms);
   EXPECT_EQ(data_[0]->asked, 3) << "at once, and at each interval";
   EXPECT_THAT(Flushes(), ElementsAre(0));
+}
+
+// The run: three idle nodes with data in 1,024 shards took three times the processor time of empty
+// ones, to read the same marks each second.
+TEST_F(LogCompactorTest, TheLogOfAnIdleNodeIsCutMoreAndMoreSeldom) {
+  log_.usage_now = {501, {ShardId(0)}};
+  Start(1);
+  loop_.Pass(64500ms);
+  EXPECT_EQ(data_[0]->asked, 8) << "at once, and after 1, 2, 4, 8, 16, 32 and 64 s";
+  loop_.Pass(640s);
+  EXPECT_EQ(data_[0]->asked, 18) << "every 64 s";
+  log_.usage_now.bytes = 502;
+  loop_.Pass(3s);
+  EXPECT_EQ(data_[0]->asked, 21) << "at each interval again";
+  loop_.Pass(640s);
+  data_[0]->asked = 0;
+  ++work_;  // A follower catches up, say. The log's size counts whole segments.
+  loop_.Pass(3s);
+  EXPECT_EQ(data_[0]->asked, 3);
+}
+
+TEST_F(LogCompactorTest, AFullLogThatStaysAsItIsGetsEveryRound) {
+  log_.usage_now = {1001, {}};
+  Start(1);
+  loop_.Pass(9950ms);
+  EXPECT_EQ(data_[0]->asked, 100);
 }
 
 TEST_F(LogCompactorTest, AFullLogFlushesWhoHoldsTheOldestSegment) {
