@@ -25,8 +25,12 @@ constexpr Duration kRetryMost = std::chrono::seconds(60);
 constexpr Duration kLookPause = std::chrono::seconds(1);
 /// Lines that wait to be written, as on a full disk; about.
 constexpr std::size_t kHappenedMax = 100;
-// Roles that are handed over in one round.
-constexpr std::size_t kTransfersMax = 4;
+
+/// How many roles are handed over in one round. Writes to their shards wait meanwhile, so it is a
+/// small share of all; and no more than a loop gets done in some milliseconds.
+std::size_t TransfersPerRound(std::uint32_t shards) {
+  return std::clamp<std::size_t>(shards / 16, 4, 64);
+}
 
 }  // namespace
 
@@ -177,7 +181,7 @@ void MetaPrimary::GiveOrders() {
     }
     const auto before = transfers_.find(order.shard);
     Retry retry = before == transfers_.end() ? Retry{now, kRetryFirst} : before->second;
-    if (now >= retry.at && begun < kTransfersMax) {
+    if (now >= retry.at && begun < TransfersPerRound(state_->map.shards())) {
       ++begun;
       GiveOrder(order);
       retry = {now + retry.pause, std::min(2 * retry.pause, kRetryMost)};

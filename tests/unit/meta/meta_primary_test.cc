@@ -33,10 +33,10 @@ class MetaPrimaryTest : public testing::Test {
     MetaPrimary::OnReply reply;
   };
 
-  MetaPrimaryTest() {
+  explicit MetaPrimaryTest(std::uint32_t shards = 8) {
     ring::ClusterConfig config;
     config.cluster_name = "test";
-    config.shards = 8;
+    config.shards = shards;
     for (std::uint32_t i = 1; i <= 3; ++i) {
       config.nodes.push_back({NodeId(i), "host-" + std::to_string(i) + ":1", "z", 1});
     }
@@ -51,7 +51,10 @@ class MetaPrimaryTest : public testing::Test {
                 [this](const proto::Request& request, MetaPrimary::OnReply reply) {
                   asked_.push_back({request.body_case(), CarryOut(request), std::move(reply)});
                 },
-            .send = [](NodeId /*to*/, const proto::PeerMessage& /*message*/) {},
+            .send =
+                [this](NodeId /*to*/, const proto::PeerMessage& message) {
+                  if (message.shard_order().transfer_to() != 0) ++transfers_;
+                },
             .identify =
                 [this](const std::string& address,
                        std::function<void(Result<env::PeerIdentity>)> then) {
@@ -218,6 +221,7 @@ class MetaPrimaryTest : public testing::Test {
   ring::ClusterMap first_map_;
   std::map<std::string, std::pair<std::string, std::uint64_t>> entries_;
   std::uint64_t index_ = 0;
+  int transfers_ = 0;
   bool takes_ = true;
   bool is_full_ = false;
   std::vector<Asked> asked_;
@@ -320,6 +324,51 @@ TEST_F(MetaPrimaryTest, TransfersSpeakOfTheMetaGroupByItsName) {
   EXPECT_EQ(down.code(), Code::kConditionFailed);
   EXPECT_NE(down.message().find("the meta group cannot be led by node 2 now"), std::string::npos);
 }
+
+class ManyShards : public MetaPrimaryTest, public testing::WithParamInterface<std::pair<int, int>> {
+ protected:
+  ManyShards() : MetaPrimaryTest(static_cast<std::uint32_t>(GetParam().first)) {}
+
+  /// All nodes are well, and node 1 leads every shard.
+  void ReportAll() {
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      proto::NodeReport report;
+      report.set_term(5);
+      report.set_sequence(1);
+      report.set_ready(true);
+      for (ShardId shard; node == 1 && shard <= first_map_.meta_shard(); ++shard) {
+        proto::LedReport* led = report.add_led();
+        led->set_shard(shard.value());
+        led->set_term(5);
+        raft::Members members;
+        for (const NodeId voter : first_map_.PlaceOf(shard)) {
+          members.voters.push_back({ReplicaId(voter.value()), voter, Incarnation{1, 1}});
+          proto::FollowerReport* follower = led->add_followers();
+          follower->set_node(voter.value());
+          follower->set_caught_up(true);
+        }
+        wire::EncodeMembers(members, led->mutable_members());
+      }
+      meta_->OnReport({NodeId(node), Incarnation{1, 1}, BootNumber(1)}, report);
+    }
+  }
+};
+
+// The run: four roles went back in a round, so that a restarted node with 8,192 shards led too few
+// for five minutes.
+TEST_P(ManyShards, ASmallShareOfTheRolesIsHandedOverInARound) {
+  meta_->OnLeads(Term(5));
+  for (int round = 0; round < 100 && transfers_ == 0; ++round) {
+    AnswerAll();
+    ReportAll();
+    loop_.Pass(MetaOptions().interval);
+  }
+  EXPECT_EQ(transfers_, GetParam().second);
+}
+
+INSTANTIATE_TEST_SUITE_P(Shards, ManyShards,
+                         testing::Values(std::pair(16, 4), std::pair(256, 16),
+                                         std::pair(2048, 64)));
 
 // The run: the primary is older than it takes a dead node to be sure, so that of a node which has
 // just joined, and has not reported yet, it took another directory in its place. Both ran.
