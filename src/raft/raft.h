@@ -177,6 +177,9 @@ class Raft {
   /// The index that a linearizable read arriving now must see applied, where a lease proves it at
   /// once. `now` was read after the read arrived [lease.judged-at-read].
   [[nodiscard]] std::optional<LogIndex> ReadByLease(MonotonicTime now) const;
+  /// Whether such a read may be answered from what is applied now, also where more is committed
+  /// [lease.read-applied]. The driver tells nobody of an entry before it is applied.
+  [[nodiscard]] bool MayReadApplied(MonotonicTime now) const;
   /// A read waits on that follower: it hears of the commit index now, not with a tick.
   void SendCommit(MonotonicTime now, ReplicaId follower);
   /// Asks for a ReadIndex round; the id comes back in Ready::reads. Only on a primary. All queued

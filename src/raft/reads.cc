@@ -40,6 +40,11 @@ std::optional<LogIndex> Raft::ReadByLease(MonotonicTime now) const {
   return commit_;
 }
 
+bool Raft::MayReadApplied(MonotonicTime now) const {
+  return ReadByLease(now).has_value() &&
+         applied_ >= std::max(leading_.term_start, leading_.commit_sent);
+}
+
 std::uint64_t Raft::QueueRead(MonotonicTime now) {
   const std::uint64_t id = reads_.next_id++;
   reads_.waiting.push_back({id, LogIndex(), 0});

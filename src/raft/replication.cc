@@ -89,7 +89,7 @@ void Raft::SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
     if (is_write && progress.commit_sent < commit_) progress.commit_carried = true;
   }
   progress.asked_at = now;
-  progress.commit_sent = commit_;
+  progress.commit_sent = leading_.commit_sent = commit_;
   Send(follower, AppendRequest{previous, *previous_term, commit_, std::move(entries),
                                progress.confirmation.done ? log_.last_index() : LogIndex(),
                                replicated_to_all_});

@@ -86,6 +86,8 @@ struct Leading {
   std::map<ReplicaId, Progress> progress = {};
   /// The first index of the own term. Before it is committed nothing is served.
   LogIndex term_start = {};
+  /// The highest commit index that any follower was sent in this term.
+  LogIndex commit_sent = {};
   /// Nothing is committed before this [lease.inherited-wait]: promises to the primary before are
   /// still in force until then. What this node promises later is to other primaries, or names this
   /// shard: it does not count.

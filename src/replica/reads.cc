@@ -49,8 +49,12 @@ bool Replica::MayReadAtOnce(MonotonicTime now) const {
   if (stopped_ || apply_blocked_ || !HasRoomForRead() || answered_bytes_ > kAtOnceBytesMax) {
     return false;
   }
-  const std::optional<LogIndex> index = raft_.ReadByLease(now);
-  return index && raft_.applied() >= *index;
+  return MayReadApplied(now);
+}
+
+// While the pool applies, it holds locks for which the loop would wait.
+bool Replica::MayReadApplied(MonotonicTime now) const {
+  return !applying_in_pool_ && raft_.MayReadApplied(now);
 }
 
 bool Replica::TryGet(Request* get, MonotonicTime now) {
@@ -90,8 +94,9 @@ void Replica::StartReads(MonotonicTime now) {
     return;
   }
   if (const std::optional<LogIndex> index = raft_.ReadByLease(now)) {
+    const bool at_once = raft_.applied() >= *index || MayReadApplied(now);
     for (Request& read : reads) {
-      if (raft_.applied() >= *index) {
+      if (at_once) {
         AnswerNow(std::move(read), now);
       } else {
         reads_.AwaitApplied(*index, std::move(read));

@@ -287,6 +287,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   }
   /// Whether a linearizable read that arrived before `now` has nothing to wait for.
   [[nodiscard]] bool MayReadAtOnce(MonotonicTime now) const;
+  /// Whether the data as they are now answer such a read.
+  [[nodiscard]] bool MayReadApplied(MonotonicTime now) const;
   void StartReads(MonotonicTime now);
   void FinishReads(MonotonicTime now);
   void AnswerNow(Request request, MonotonicTime now);

@@ -369,6 +369,10 @@ void Cluster::CheckStep(NodeIndex n, std::size_t s) {
       Invariants::CheckRead(*index, invariants_[s].shown(),
                             "by lease at node " + std::to_string(i + 1));
     }
+    if (raft->MayReadApplied(Clock(node))) {  // [lease.read-applied]
+      Invariants::CheckRead(raft->applied(), invariants_[s].applied(),
+                            "of what is applied at node " + std::to_string(i + 1));
+    }
   }
 }
 

@@ -46,6 +46,10 @@ class Invariants {
   void OnShown(LogIndex index) { shown_ = std::max(shown_, index); }
   /// What a read that starts now must see.
   [[nodiscard]] LogIndex shown() const { return shown_; }
+  /// The most that any replica has applied.
+  [[nodiscard]] LogIndex applied() const {
+    return applied_.empty() ? LogIndex() : applied_.rbegin()->first;
+  }
   static void CheckRead(LogIndex answered, LogIndex shown_at_start, const std::string& how);
 
   /// The newest term in which somebody led.

@@ -35,6 +35,20 @@ class Primary : public testing::Test {
                                  Duration timeout = std::chrono::hours(1)) {
     return world_.Ask(WriteRequest(session_, ++sequence_, {Put(key, value)}), timeout);
   }
+  /// It is committed by the others, and not synced here.
+  std::shared_ptr<Answer> PutOnFollowersOnly() {
+    auto put = AskPut("a", "1");
+    world_.RunReadyPasses();
+    world_.Acknowledge(2);
+    world_.Acknowledge(3);
+    EXPECT_GT(world_.replica().raft().commit(), world_.replica().raft().applicable());
+    return put;
+  }
+  /// The next write takes the commit index to the followers.
+  void TellCommit() {
+    AskPut("b", "1");
+    world_.RunReadyPasses();
+  }
   void Lease() {
     world_.replica().OnPromise({NodeId(2), {}, {}}, world_.replica().raft().term(), world_.Now(),
                                world_.Now());
@@ -388,11 +402,9 @@ TEST_F(Primary, ReadsHaveDeadlinesWhereverTheyWait) {
   EXPECT_EQ(unconfirmed->calls, 1);
   EXPECT_EQ(unconfirmed->code(), Code::kDeadlineExceeded);
   EXPECT_EQ(unconfirmed->effect(), Effect::kNotApplied);
-  // and for their index to be applied: committed by the others, not synced here.
-  AskPut("a", "1");
-  world_.RunReadyPasses();
-  world_.Acknowledge(2);
-  world_.Acknowledge(3);
+  // and for their index to be applied.
+  PutOnFollowersOnly();
+  TellCommit();
   Lease();
   const auto unapplied = world_.Ask(GetRequest("a"), milliseconds(50));
   world_.RunReadyPasses();
@@ -408,11 +420,20 @@ TEST_F(Primary, ReadsHaveDeadlinesWhereverTheyWait) {
 
 // Linearizable reads.
 
-TEST_F(Primary, AReadWaitsUntilItsIndexIsApplied) {
-  const auto put = AskPut("a", "1");
+// [lease.read-applied]
+TEST_F(Primary, AReadDoesNotWaitForAWriteThatNobodyCanHaveSeen) {
+  const auto put = PutOnFollowersOnly();
+  Lease();
+  const auto read = world_.Ask(GetRequest("a"));
   world_.RunReadyPasses();
-  world_.Acknowledge(2);
-  world_.Acknowledge(3);
+  EXPECT_EQ(put->calls, 0);
+  ASSERT_EQ(read->calls, 1);
+  EXPECT_FALSE(read->response.got().entries(0).found());
+}
+
+TEST_F(Primary, AReadWaitsUntilItsIndexIsApplied) {
+  const auto put = PutOnFollowersOnly();
+  TellCommit();
   Lease();
   const auto read = world_.Ask(GetRequest("a"));
   world_.RunReadyPasses();
@@ -515,11 +536,8 @@ TEST_F(PrimaryWithColdCache, StopAnswersEverythingOnce) {
   answers.push_back(world_.Ask(GetRequest("a")));  // In the pool.
   world_.RunReadyPasses();
   ASSERT_FALSE(world_.pool_is_empty());
-  answers.push_back(AskPut("a", "1"));  // In the log: committed, not synced here.
-  world_.RunReadyPasses();
-  world_.Acknowledge(2);
-  world_.Acknowledge(3);
-  world_.RunReadyPasses();
+  answers.push_back(PutOnFollowersOnly());
+  TellCommit();
   answers.push_back(world_.Ask(GetRequest("a")));  // Waits to be applied.
   world_.RunReadyPasses();
   world_.Move(std::chrono::milliseconds(300));  // The lease is over.
