@@ -165,6 +165,19 @@ TEST_F(LookCommands, DoctorLooksAgainAtWhatMayPass) {
   EXPECT_THAT(Ctl({"doctor"}).out, HasSubstr("critical: shard 1 without a majority"));
 }
 
+// The run: doctor was called just after a kill, and paged somebody for an election of 200 ms.
+TEST_F(LookCommands, DoctorWaitsForAnElectionAlsoWhileANodeIsDown) {
+  cluster_->nodes.erase(3);
+  cluster_->nodes_later = cluster_->nodes;
+  for (auto& [node, status] : cluster_->nodes) {
+    status.replicas[1].role = ReplicaRole::kFollower;
+    status.replicas[1].serving = false;
+    status.replicas[1].primary = 0;
+  }
+  const Outcome doctor = Ctl({"doctor"});
+  EXPECT_EQ(doctor.code, cli::kFailed) << doctor.out;
+}
+
 TEST_F(LookCommands, DoctorExitsByWhetherAllIsWell) {
   const Outcome well = Ctl({"doctor"});
   EXPECT_EQ(well.code, 0) << well.out;

@@ -288,6 +288,9 @@ Result<ClusterStateView> Client::ClusterState(const CallOptions& /*options*/) {
   if (!impl_->cluster.failure.ok()) return impl_->cluster.failure;
   std::deque<ClusterStateView>& states = impl_->cluster.states;
   if (states.empty()) return Status(Code::kUnavailable, "the meta group has no primary (start it)");
+  if (auto later = std::exchange(impl_->cluster.nodes_later, std::nullopt)) {
+    impl_->cluster.nodes = *std::move(later);
+  }
   ClusterStateView state = states.front();
   if (states.size() > 1) states.pop_front();
   return state;

@@ -28,6 +28,8 @@ struct MemoryCluster {
   ClusterView map;
   /// A node of the map without a status is down.
   std::map<std::uint32_t, NodeStatusView> nodes;
+  /// Takes the place of `nodes` when the meta group has answered next.
+  std::optional<std::map<std::uint32_t, NodeStatusView>> nodes_later;
   /// What the meta group answers, one after the other; the last one again and again.
   std::deque<ClusterStateView> states;
   /// What a change of the cluster is answered, unless `refusal` is not ok.

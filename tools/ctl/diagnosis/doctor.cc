@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -33,17 +34,17 @@ bool SomeVotersAreIll(const ClusterStateView& state) {
   });
 }
 
-/// Every node answers, and yet not all is well.
+/// An election may be under way; or every node answers, and yet not all is well.
 bool MayPass(const survey::Survey& survey, const ClusterStateView& state) {
   const bool all_up =
       std::all_of(survey.nodes.begin(), survey.nodes.end(), [](const survey::NodeReport& report) {
         return report.status.has_value() || report.node.state == NodeState::kRemoved;
       });
-  return all_up && (!survey.has_primaries() || SomeVotersAreIll(state));
+  return !survey.has_primaries() || (all_up && SomeVotersAreIll(state));
 }
 
 Result<Evidence> Gather(Client& client, std::chrono::milliseconds timeout) {
-  const Clock::time_point end = Clock::now() + kPasses;
+  std::optional<Clock::time_point> end;
   std::uint64_t known_map_version = 0;
   while (true) {
     Result<survey::Survey> survey = survey::Take(client, timeout);
@@ -52,7 +53,9 @@ Result<Evidence> Gather(Client& client, std::chrono::milliseconds timeout) {
     // A map that came since the first look may still be on its way.
     if (state.ok() && known_map_version == 0) known_map_version = state->map_version;
     const bool wait = state.ok() && (SomeoneLags(*state) || MayPass(*survey, *state));
-    if (!wait || Clock::now() >= end) {
+    // From the end of the first look: a silent node holds that up until the timeout.
+    if (!end) end = Clock::now() + kPasses;
+    if (!wait || Clock::now() >= *end) {
       return Evidence{std::move(survey).value(), std::move(state), known_map_version};
     }
     std::this_thread::sleep_for(kDoctorPollInterval);
