@@ -340,8 +340,9 @@ class ChaosRun {
     if (!whole.ok()) {
       Complain("all faults are mended, and the cluster does not come back: " +
                whole.status().message());
+    } else {
+      AwaitNoMoves();
     }
-    AwaitNoMoves();
     LookForDeadNodes("after all faults were mended");
   }
 
