@@ -563,6 +563,18 @@ std::vector<std::pair<std::string, std::uint64_t>> RocksStore::Figures() const {
   return figures;
 }
 
+std::uint64_t RocksStore::PendingCompactionBytes() const {
+  std::uint64_t bytes = 0;
+  db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &bytes);
+  return bytes;
+}
+
+bool RocksStore::IsWriteStopped() const {
+  std::uint64_t stopped = 0;
+  db_->GetIntProperty(default_family_, rocksdb::DB::Properties::kIsWriteStopped, &stopped);
+  return stopped != 0;
+}
+
 std::vector<std::uint64_t> RocksStore::FilesByLevel() const {
   std::vector<std::uint64_t> files;
   const std::lock_guard lock(mutex_);  // Nothing is dropped meanwhile.

@@ -82,6 +82,9 @@ class RocksStore : public storage::ShardStore {
   [[nodiscard]] std::string Describe(std::optional<ShardId> shard) const;
   /// What RocksDB says of itself, by its properties' names. Thread-safe.
   [[nodiscard]] std::vector<std::pair<std::string, std::uint64_t>> Figures() const;
+  /// Two of these figures, for a fraction of the work with many shards. Thread-safe.
+  [[nodiscard]] std::uint64_t PendingCompactionBytes() const;
+  [[nodiscard]] bool IsWriteStopped() const;
   /// How many files all maps have, by their level. Thread-safe.
   [[nodiscard]] std::vector<std::uint64_t> FilesByLevel() const;
 

@@ -87,10 +87,8 @@ void Server::AddLoadPoint() {
   steps.push_back({"log", "sync", log_->written().syncs});
   steps.push_back({"loop", "wait", loop_delay_->Read()});
   load_history_.Add({meter_.Read(), std::move(steps)});
-  for (const auto& [property, value] : shards_->Figures()) {
-    if (property == "estimate-pending-compaction-bytes") compaction_behind_bytes_ = value;
-    if (property == "is-write-stopped") writes_stopped_ = value != 0;
-  }
+  compaction_behind_bytes_ = shards_->PendingCompactionBytes();
+  writes_stopped_ = shards_->IsWriteStopped();
 }
 
 monitor::Figures Server::Figures() const {
