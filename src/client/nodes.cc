@@ -138,7 +138,10 @@ void Nodes::OnProbeAnswered(Node* node, const Result<proto::Response>& answer) {
 void Nodes::OnProbeQuiet(Node* node) {
   if (node->trust != Trust::kUnresponsive) {
     Distrust(node, Trust::kUnresponsive);
-    node->last_error = {Code::kUnavailable, node->Name() + " takes requests but does not answer"};
+    // While it is still dialed, why the dial before has failed says more.
+    if (node->last_error.ok() || node->channel->received_bytes() > 0) {
+      node->last_error = {Code::kUnavailable, node->Name() + " takes requests but does not answer"};
+    }
   }
   // A process that was only frozen answers this probe when it goes on. A connection that leads
   // nowhere never will: try another one later.

@@ -1,11 +1,10 @@
-// Reading is a coroutine; writing is a chain of completions, since it is begun from outside.
+// How a connection begins, reads and ends. Reading is a coroutine.
 #include "net/connection.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <optional>
 #include <tuple>
 #include <utility>
 
@@ -23,34 +22,12 @@ namespace {
 constexpr Duration kLingerMax = std::chrono::milliseconds(500);
 /// A connection whose other machine answers nothing for so long is broken.
 constexpr int kUnheardMaxSeconds = 15;
-/// How often a connection on which bytes wait is looked at.
-constexpr Duration kLookPause = std::chrono::milliseconds(50);
 
 /// A whole frame may take so many times as long as one of its bytes.
 constexpr int kWholeFrameParts = 3;
 
-/// Who has dialed writes so many turns later. What has arrived on its other connections leads to
-/// more by then, and a turn costs far less than a segment (decision 0033).
-constexpr int kGatherTurns = 2;
-
-/// A buffer sequence that is cheap to copy, as asio does.
-struct BufferList {
-  using value_type = asio::const_buffer;
-  using const_iterator = const asio::const_buffer*;
-  [[nodiscard]] const_iterator begin() const { return first; }
-  [[nodiscard]] const_iterator end() const { return last; }
-  const_iterator first;
-  const_iterator last;
-};
-
 CloseReason ByOwner(Status why) {
   return {CloseReason::Kind::kOwner, std::move(why)};
-}
-
-void FlushAfter(int turns, const std::shared_ptr<Connection>& connection) {
-  if (turns == 0) return connection->Flush();
-  asio::post(connection->loop()->context(),
-             [turns, connection] { FlushAfter(turns - 1, connection); });
 }
 
 }  // namespace
@@ -98,12 +75,24 @@ void Connection::Dial(Address address, Duration timeout, Duration answer_max) {
     return;
   }
   io_->dialer.emplace(&loop_->context(), &loop_->names());
-  SetDeadline(timeout,
-              {Code::kUnavailable, "no connection to " + remote_ +
-                                       " in time; check that the machine is up and that no "
-                                       "firewall is in between"});
+  SetDeadline(timeout, /*status=*/{});  // That depends on how far it has come by then.
   asio::co_spawn(loop_->context(), DialAndRead(shared_from_this(), std::move(address), answer_max),
                  kRethrow);
+}
+
+Status Connection::WhyDialIsLate() const {
+  if (io_->dialer->waits_for_name()) {
+    return {Code::kUnavailable, "no name server has told in time where " + remote_ +
+                                    " is; check the name, and the servers in /etc/resolv.conf"};
+  }
+  if (securing_) {
+    return {Code::kUnavailable, remote_ +
+                                    " accepts connections but does not finish a TLS handshake; "
+                                    "check what runs there"};
+  }
+  return {Code::kUnavailable, "no connection to " + remote_ +
+                                  " in time; check that the machine is up and that no firewall is "
+                                  "in between"};
 }
 
 void Connection::SetSocketOptions() {
@@ -260,151 +249,15 @@ void Connection::SetDeadline(Duration timeout, Status status) {
     if (cancelled || number != self->deadline_number_) return;
     if (self->life_ == Life::kLingering) {
       self->ShutSocket();
+    } else if (self->life_ == Life::kDialing) {
+      self->CloseNow({CloseReason::Kind::kTimedOut, self->WhyDialIsLate()});
     } else {
       self->CloseNow({CloseReason::Kind::kTimedOut, self->deadline_status_});
     }
   });
 }
 
-// --- Writing -------------------------------------------------------------------------------------
-
-template <typename Append>
-Sent Connection::Queue(const Append& append) {
-  const std::lock_guard lock(mutex_);
-  if (outbox_shut_) return Sent::kClosed;
-  const Sent sent = append();
-  if (sent == Sent::kQueued) WakeWriter();
-  return sent;
-}
-
-Sent Connection::Send(wire::FrameType type, std::uint64_t request_id,
-                      const google::protobuf::MessageLite& message) {
-  return Queue([&] { return outbox_.Append(type, request_id, message); });
-}
-
-Sent Connection::Send(wire::FrameType type, std::uint64_t request_id, ByteRope payload) {
-  return Queue([&] { return outbox_.Append(type, request_id, std::move(payload)); });
-}
-
-Sent Connection::Send(std::uint64_t request_id, const wire::GotEntry& got) {
-  return Queue([&] { return outbox_.Append(request_id, got); });
-}
-
-Sent Connection::SendReserved(wire::FrameType type, std::uint64_t request_id,
-                              const google::protobuf::MessageLite& message) {
-  return Queue([&] { return outbox_.AppendReserved(type, request_id, message); });
-}
-
-Sent Connection::SendEncoded(std::string_view frames) {
-  return Queue([&] { return outbox_.AppendEncoded(frames); });
-}
-
-void Connection::WakeWriter() {
-  if (writer_awake_) return;
-  writer_awake_ = true;
-  // Posted with the lock held: once the outbox is shut, nobody touches the loop through this any
-  // more.
-  asio::post(loop_->context(), [self = shared_from_this()] {
-    const bool dialed = self->io_ != nullptr && self->io_->dialer;
-    FlushAfter(dialed ? kGatherTurns : 0, self);
-  });
-}
-
-void Connection::StartWrite() {
-  // While dialing, the end of the dial starts the writer.
-  if (life_ < Life::kOpen || writing_ || securing_ || io_ == nullptr || !io_->socket.is_open()) {
-    return;
-  }
-  {
-    const std::lock_guard lock(mutex_);
-    if (!outbox_.Take(&chunks_)) {
-      writer_awake_ = false;
-      if (life_ == Life::kLingering) Lingered();
-      return;
-    }
-    writer_awake_ = true;
-  }
-  write_buffers_.clear();
-  if (io_->tls != nullptr) {
-    io_->next_chunk = io_->next_byte = 0;
-    EncryptNext();
-  } else {
-    for (const Chunk& chunk : chunks_) {
-      write_buffers_.emplace_back(chunk.view().data(), chunk.view().size());
-    }
-  }
-  Write();
-}
-
-void Connection::Write() {
-  writing_ = true;
-  WatchProgress();
-  if (options_.stuck_max > Duration::zero()) {
-    written_at_ = loop_->Now();
-    WatchStuck();
-  }
-  const BufferList buffers{write_buffers_.data(), write_buffers_.data() + write_buffers_.size()};
-  asio::async_write(
-      io_->socket, buffers,
-      [this, written = std::size_t{0}](ErrorCode error, std::size_t n) mutable -> std::size_t {
-        if (error) return 0;
-        // Called once more before the first byte: that is no progress.
-        if (n != std::exchange(written, n)) {
-          written_at_ = loop_->Now();
-          YieldProcessor();
-        }
-        return 2 * kPieceBytes;  // An encrypted piece is a little longer.
-      },
-      [self = shared_from_this()](ErrorCode error, std::size_t n) { self->OnWritten(error, n); });
-}
-
-void Connection::OnWritten(ErrorCode error, std::size_t bytes) {
-  writing_ = false;
-  if (options_.traffic != nullptr) {
-    options_.traffic->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
-  }
-  if (error) {
-    if (closed()) {
-      ShutSocket();
-    } else {
-      CloseNow(ReasonFor(error));
-    }
-    LetGo();
-    return;
-  }
-  if (io_->tls != nullptr && io_->socket.is_open() && EncryptNext()) {
-    YieldProcessor();
-    return Write();
-  }
-  {
-    const std::lock_guard lock(mutex_);
-    outbox_.MarkWritten();
-  }
-  StartWrite();
-  LetGo();
-}
-
-void Connection::WatchProgress() {
-  if (!options_.watch_progress || io_->watching) return;
-  io_->watching = true;
-  const MonotonicTime now = loop_->Now();
-  io_->next_look.expires_after(NextMultiple(now, kLookPause) - now);
-  io_->next_look.async_wait([self = shared_from_this()](ErrorCode cancelled) {
-    if (!cancelled) self->LookAtProgress();
-  });
-}
-
-void Connection::LookAtProgress() {
-  if (closed()) return;
-  io_->watching = false;
-  const std::optional<TcpState> state = ReadTcpState(io_->socket.native_handle());
-  if (!state) return;  // About to end.
-  const bool stalled = progress_.IsStalled(*state, loop_->Now());
-  if (state->has_bytes || writing_) WatchProgress();
-  if (!stalled) return;
-  const std::shared_ptr<Handler> handler = handler_;  // It may close in the call.
-  handler->OnStalled();
-}
+// --- A side that is stuck ------------------------------------------------------------------------
 
 void Connection::WatchStuck() {
   if (options_.stuck_max == Duration::zero() || trusted_ || closed() || io_->watching_stuck) return;
@@ -431,26 +284,6 @@ void Connection::LookAtStuck() {
     return CloseNow(ByOwner({Code::kOverloaded, "the client does not read its answers"}));
   }
   if (writing_ || HasBegunFrame()) WatchStuck();
-}
-
-bool Connection::IsShut() const {
-  const std::lock_guard lock(mutex_);
-  return outbox_shut_;
-}
-
-std::uint64_t Connection::appended_bytes() const {
-  const std::lock_guard lock(mutex_);
-  return outbox_.appended_bytes();
-}
-
-std::uint64_t Connection::taken_bytes() const {
-  const std::lock_guard lock(mutex_);
-  return outbox_.taken_bytes();
-}
-
-std::uint64_t Connection::waiting_bytes() const {
-  const std::lock_guard lock(mutex_);
-  return outbox_.waiting_bytes();
 }
 
 // --- Ending --------------------------------------------------------------------------------------

@@ -66,8 +66,8 @@ inline bool FailsAtHandshake(const CloseReason& reason) {
 /// Close() and SayGoodbye() are thread-safe, the rest is for the loop.
 ///
 /// What is sent in one turn of the loop leaves in one system call at the end of the turn, or two
-/// turns later where this side has dialed; while a write is under way, all that is sent meanwhile
-/// makes the next one.
+/// turns later where this side has dialed and sends no heartbeats; while a write is under way, all
+/// that is sent meanwhile makes the next one.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   /// On the connection's loop.
@@ -132,6 +132,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void set_handshake_done();
   /// The other side is one of us: Options::memory and stuck_max no longer hold for it.
   void set_trusted();
+  /// From now on it carries heartbeats: small frames at a steady pace, whose sender misses their
+  /// answers by himself. They wait for no others, and their progress is looked at less often.
+  void set_carries_heartbeats() { carries_heartbeats_ = true; }
   /// The connection closes with kTimedOut and `status` unless the deadline is cleared first.
   void SetDeadline(Duration timeout, Status status);
   void ClearDeadline();
@@ -193,6 +196,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   struct Io;
 
   bool Begin();
+  /// Names what is waited for: the name, the machine or the process.
+  [[nodiscard]] Status WhyDialIsLate() const;
   void SetSocketOptions();
   asio::awaitable<void> DialAndRead(std::shared_ptr<Connection> self, Address address,
                                     Duration answer_max);
@@ -260,6 +265,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool paused_ = false;
   bool handshake_done_ = false;
   bool trusted_ = false;
+  bool carries_heartbeats_ = false;
   /// A TLS handshake is under way: nothing else is written.
   bool securing_ = false;
   bool encrypted_ = false;

@@ -1,4 +1,4 @@
-// What connection.cc and connection_tls.cc share.
+// What connection.cc, connection_tls.cc and connection_write.cc share.
 #pragma once
 
 #include <cstddef>

@@ -24,6 +24,8 @@ class Dialer {
   asio::awaitable<ErrorCode> Connect(Address address, Duration answer_max);
   /// Connect() ends with an error soon.
   void Cancel();
+  /// Connect() has no address to try yet.
+  [[nodiscard]] bool waits_for_name() const { return answered_ != nullptr; }
   /// Once Connect() has succeeded.
   Tcp::socket TakeSocket() { return std::move(socket_); }
 

@@ -138,6 +138,7 @@ void PeerDial::TakeReply(const wire::Frame& frame) {
   remote_ = *std::move(remote);
   answered_at_ = loop_->Now();
   connection_->set_handshake_done();
+  if (target_.lane == env::Lane::kLiveness) connection_->set_carries_heartbeats();
   owner_->OnDialAnswered(this);
 }
 

@@ -103,6 +103,8 @@ TEST_F(NamesTest, ANameWithoutAnAnswerHoldsUpNobody) {
   taken = Read({"old.example:7101"}, seconds(1));
   EXPECT_EQ(taken.status.code(), Code::kUnavailable);
   EXPECT_LT(taken.time, milliseconds(2000));
+  EXPECT_THAT(Read({"old.example:7101"}, seconds(2)).status.message(),
+              HasSubstr("no name server has told in time where old.example:7101 is"));
 
   // Node 3's name has left the hosts file with it; the others start anew.
   for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Kill(node);
