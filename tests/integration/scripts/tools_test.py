@@ -5,6 +5,7 @@ usage: tools_test.py ROOT [PYTHON_PACKAGE]      (RINGFORT_BIN_DIR names the fold
 
 import contextlib
 import importlib
+import json
 import os
 import signal
 import socket
@@ -65,6 +66,21 @@ class ToolsTest(unittest.TestCase):
                 export.communicate(timeout=1)  # It writes what it has, and then waits.
             export.send_signal(signal.SIGINT)
             self.assertIn("it was interrupted after", export.communicate(timeout=10)[1])
+
+    def test_doctor_tells_all_of_a_node_that_has_just_frozen(self):
+        self.Ctl("status", "--wait=60s")
+        self.addCleanup(self.Ctl, "status", "--wait=60s")
+        # Not the meta group's primary: a new one would never have heard of it.
+        meta_primary = json.loads(self.Ctl("shard", "meta", "--format=json"))["primary"]
+        pid = self.cluster.Pids()[1 if meta_primary == 3 else 2]
+        os.kill(pid, signal.SIGSTOP)
+        self.addCleanup(os.kill, pid, signal.SIGCONT)
+        with self.Begin("doctor") as doctor:
+            out = doctor.communicate()[0]
+        self.assertIn("accepts connections but does not finish a TLS handshake", out)
+        self.assertIn("end its process (kill -9)", out)
+        if not SANITIZED:  # With their long timeouts, some shards have no primary yet.
+            self.assertIn("shards 0, 1, 2, 3, meta are one failure from losing the majority", out)
 
     def test_an_interrupted_import_says_how_far_it_came(self):
         with self.Begin("import", "-") as run:

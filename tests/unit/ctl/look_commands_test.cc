@@ -178,6 +178,25 @@ TEST_F(LookCommands, DoctorWaitsForAnElectionAlsoWhileANodeIsDown) {
   EXPECT_EQ(doctor.code, cli::kFailed) << doctor.out;
 }
 
+// The run: a node was frozen a second ago. The meta group still counted its replicas as healthy.
+TEST_F(LookCommands, DoctorWaitsUntilTheMetaGroupHasMissedASilentNode) {
+  cluster_->nodes.erase(3);
+  for (auto& [node, status] : cluster_->nodes) {
+    for (ReplicaView& replica : status.replicas) {
+      replica.primary = 1;
+      replica.serving = node == 1;
+      replica.role = node == 1 ? ReplicaRole::kPrimary : ReplicaRole::kFollower;
+    }
+  }
+  ClusterStateView& later = cluster_->states.emplace_back(State());
+  later.nodes[2].alive = false;
+  for (ShardSummaryView& shard : later.shards) {
+    shard.primary = 1;
+    shard.healthy_voters = {1, 2};
+  }
+  EXPECT_THAT(Ctl({"doctor"}).out, HasSubstr("shards 0, 1, 2, 3, meta are one failure from"));
+}
+
 TEST_F(LookCommands, DoctorExitsByWhetherAllIsWell) {
   const Outcome well = Ctl({"doctor"});
   EXPECT_EQ(well.code, 0) << well.out;

@@ -34,13 +34,24 @@ bool SomeVotersAreIll(const ClusterStateView& state) {
   });
 }
 
-/// An election may be under way; or every node answers, and yet not all is well.
+/// A node does not answer here, and the meta group still counts its replicas: it takes some seconds
+/// to miss one that hangs.
+bool SomeoneIsNotMissedYet(const survey::Survey& survey, const ClusterStateView& state) {
+  return std::ranges::any_of(survey.nodes, [&](const survey::NodeReport& report) {
+    const NodeSummaryView* summary = FindNode(state, report.node.id);
+    return !report.status && summary != nullptr && summary->alive;
+  });
+}
+
+/// An election may be under way; or a node has just gone; or every node answers, and yet not all is
+/// well.
 bool MayPass(const survey::Survey& survey, const ClusterStateView& state) {
   const bool all_up =
       std::all_of(survey.nodes.begin(), survey.nodes.end(), [](const survey::NodeReport& report) {
         return report.status.has_value() || report.node.state == NodeState::kRemoved;
       });
-  return !survey.has_primaries() || (all_up && SomeVotersAreIll(state));
+  return !survey.has_primaries() ||
+         (all_up ? SomeVotersAreIll(state) : SomeoneIsNotMissedYet(survey, state));
 }
 
 Result<Evidence> Gather(Client& client, std::chrono::milliseconds timeout) {
