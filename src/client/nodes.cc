@@ -97,8 +97,13 @@ void Nodes::Failed(Node* node, const Status& why) {
   if (!node->watched) ProbeIn(node, tuning_.probe.Next(0, random_));
 }
 
+void Nodes::NoteSilence(Node* node, const Status& why) {
+  const bool is_connected = node->channel != nullptr && node->channel->received_bytes() > 0;
+  if (is_connected || node->last_error.ok()) node->last_error = why;
+}
+
 void Nodes::Unresponsive(Node* node, const Status& why) {
-  node->last_error = why;
+  NoteSilence(node, why);
   Distrust(node, Trust::kUnresponsive);
   if (!node->watched) SendProbe(node);
 }
@@ -138,10 +143,7 @@ void Nodes::OnProbeAnswered(Node* node, const Result<proto::Response>& answer) {
 void Nodes::OnProbeQuiet(Node* node) {
   if (node->trust != Trust::kUnresponsive) {
     Distrust(node, Trust::kUnresponsive);
-    // While it is still dialed, why the dial before has failed says more.
-    if (node->last_error.ok() || node->channel->received_bytes() > 0) {
-      node->last_error = {Code::kUnavailable, node->Name() + " takes requests but does not answer"};
-    }
+    NoteSilence(node, {Code::kUnavailable, node->Name() + " takes requests but does not answer"});
   }
   // A process that was only frozen answers this probe when it goes on. A connection that leads
   // nowhere never will: try another one later.

@@ -110,6 +110,8 @@ class Nodes {
   void OnProbeAnswered(Node* node, const Result<proto::Response>& answer);
   void OnProbeQuiet(Node* node);
   void Distrust(Node* node, Trust trust);
+  /// Sets last_error, unless the node is still dialed: why the dial before has failed says more.
+  static void NoteSilence(Node* node, const Status& why);
   void StopWatching(Node* node);
   void ProbeIn(Node* node, Duration wait);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <future>
+#include <string_view>
 #include <thread>
 #include <unordered_map>
 #include <utility>
@@ -12,23 +13,11 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kPollInterval{50};
-/// Longer than a refusal takes, and shorter than a client waits for a connection or a hello.
-constexpr std::chrono::milliseconds kRefusalMax{500};
-
-NodeReport AskOne(Client& client, const NodeView& node, const NodeStatusOptions& options) {
-  const Clock::time_point asked_at = Clock::now();
-  Result<NodeStatusView> answer = client.NodeStatus(node.id, options);
-  if (answer.ok()) return {node, std::move(answer).value(), ""};
-  const Code code = answer.status().code();
-  return {.node = node,
-          .status = std::nullopt,
-          .down_reason = answer.status().message(),
-          .hangs = code == Code::kDeadlineExceeded ||
-                   (code == Code::kUnavailable && Clock::now() - asked_at > kRefusalMax),
-          .denies = code == Code::kPermissionDenied};
-}
 /// While waiting, a node that is frozen must not hold up each look at the others.
 constexpr std::chrono::milliseconds kPollTimeout{1000};
+/// How the library says that a hello or a TLS handshake got no answer. Its code is that of any
+/// connection that fails.
+constexpr std::string_view kListens = " accepts connections but ";
 
 /// By node and shard.
 class Replicas {
@@ -142,13 +131,26 @@ Survey SumUp(ClusterView map, std::vector<NodeReport> nodes, const Survey* earli
 
 std::vector<NodeReport> Ask(Client& client, const std::vector<NodeView>& nodes,
                             const NodeStatusOptions& options) {
-  std::vector<std::future<NodeReport>> answers;
+  std::vector<std::future<Result<NodeStatusView>>> answers;
   for (const NodeView& node : nodes) {
-    answers.push_back(std::async(
-        std::launch::async, [&client, &options, &node] { return AskOne(client, node, options); }));
+    answers.push_back(std::async(std::launch::async, [&client, &options, id = node.id] {
+      return client.NodeStatus(id, options);
+    }));
   }
   std::vector<NodeReport> reports;
-  for (std::future<NodeReport>& answer : answers) reports.push_back(answer.get());
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    Result<NodeStatusView> answer = answers[i].get();
+    NodeReport& report = reports.emplace_back();
+    report.node = nodes[i];
+    if (answer.ok()) {
+      report.status = std::move(answer).value();
+    } else {
+      report.down_reason = answer.status().message();
+      report.hangs = answer.status().code() == Code::kDeadlineExceeded ||
+                     report.down_reason.find(kListens) != std::string::npos;
+      report.denies = answer.status().code() == Code::kPermissionDenied;
+    }
+  }
   return reports;
 }
 

@@ -20,7 +20,7 @@ struct NodeReport {
   std::optional<NodeStatusView> status;
   /// Why it is down: one line.
   std::string down_reason;
-  /// It was waited for in vain, where a process that has ended would have refused at once.
+  /// Something listens at its address and did not answer in time.
   bool hangs = false;
   /// It is not down: it does not tell who has asked.
   bool denies = false;

@@ -19,7 +19,18 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-class LookCommands : public SampleCluster {};
+class LookCommands : public SampleCluster {
+ protected:
+  void LetNodeOneLeadAll() {
+    for (auto& [node, status] : cluster_->nodes) {
+      for (ReplicaView& replica : status.replicas) {
+        replica.primary = 1;
+        replica.serving = node == 1;
+        replica.role = node == 1 ? ReplicaRole::kPrimary : ReplicaRole::kFollower;
+      }
+    }
+  }
+};
 
 TEST_F(LookCommands, NodesListsAllWithWhatTheyShallHold) {
   State().nodes[1].replicas = 2;
@@ -181,13 +192,7 @@ TEST_F(LookCommands, DoctorWaitsForAnElectionAlsoWhileANodeIsDown) {
 // The run: a node was frozen a second ago. The meta group still counted its replicas as healthy.
 TEST_F(LookCommands, DoctorWaitsUntilTheMetaGroupHasMissedASilentNode) {
   cluster_->nodes.erase(3);
-  for (auto& [node, status] : cluster_->nodes) {
-    for (ReplicaView& replica : status.replicas) {
-      replica.primary = 1;
-      replica.serving = node == 1;
-      replica.role = node == 1 ? ReplicaRole::kPrimary : ReplicaRole::kFollower;
-    }
-  }
+  LetNodeOneLeadAll();
   ClusterStateView& later = cluster_->states.emplace_back(State());
   later.nodes[2].alive = false;
   for (ShardSummaryView& shard : later.shards) {
@@ -195,6 +200,15 @@ TEST_F(LookCommands, DoctorWaitsUntilTheMetaGroupHasMissedASilentNode) {
     shard.healthy_voters = {1, 2};
   }
   EXPECT_THAT(Ctl({"doctor"}).out, HasSubstr("shards 0, 1, 2, 3, meta are one failure from"));
+}
+
+TEST_F(LookCommands, DoctorDoesNotWaitForANodeThatTheMetaGroupStillHears) {
+  cluster_->nodes.erase(3);
+  LetNodeOneLeadAll();
+  State().nodes[2].since_heard = std::chrono::milliseconds(10);
+  cluster_->states.resize(5, State());
+  EXPECT_THAT(Ctl({"doctor"}).out, HasSubstr("the other nodes reach it"));
+  EXPECT_EQ(cluster_->states.size(), 3U) << "two looks";
 }
 
 TEST_F(LookCommands, DoctorExitsByWhetherAllIsWell) {

@@ -263,7 +263,9 @@ TEST_F(ChannelTest, ASilentServerCostsOneTimeout) {
   RawSocket server(&acceptor_);
   const Status error = NextError();
   EXPECT_EQ(error.code(), Code::kUnavailable);
-  EXPECT_NE(error.message().find("does not answer a hello"), std::string::npos);
+  // By these words tools/survey tells a process that hangs from one that has ended.
+  EXPECT_NE(error.message().find(" accepts connections but does not answer a hello"),
+            std::string::npos);
 }
 
 TEST_F(ChannelTest, ACancelledCallIsForgotten) {

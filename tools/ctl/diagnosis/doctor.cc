@@ -34,39 +34,42 @@ bool SomeVotersAreIll(const ClusterStateView& state) {
   });
 }
 
-/// A node does not answer here, and the meta group still counts its replicas: it takes some seconds
-/// to miss one that hangs.
-bool SomeoneIsNotMissedYet(const survey::Survey& survey, const ClusterStateView& state) {
+/// A node has not answered here `waited` ago, nor has the meta group heard of it since. That still
+/// counts its replicas: it takes some seconds to miss a node that hangs.
+bool SomeoneIsNotMissedYet(const survey::Survey& survey, const ClusterStateView& state,
+                           Clock::duration waited) {
   return std::ranges::any_of(survey.nodes, [&](const survey::NodeReport& report) {
     const NodeSummaryView* summary = FindNode(state, report.node.id);
-    return !report.status && summary != nullptr && summary->alive;
+    return !report.status && !report.denies && summary != nullptr && summary->alive &&
+           summary->since_heard >= waited;
   });
 }
 
-/// An election may be under way; or a node has just gone; or every node answers, and yet not all is
-/// well.
+/// An election may be under way; or every node answers, and yet not all is well.
 bool MayPass(const survey::Survey& survey, const ClusterStateView& state) {
   const bool all_up =
       std::all_of(survey.nodes.begin(), survey.nodes.end(), [](const survey::NodeReport& report) {
         return report.status.has_value() || report.node.state == NodeState::kRemoved;
       });
-  return !survey.has_primaries() ||
-         (all_up ? SomeVotersAreIll(state) : SomeoneIsNotMissedYet(survey, state));
+  return !survey.has_primaries() || (all_up && SomeVotersAreIll(state));
 }
 
 Result<Evidence> Gather(Client& client, std::chrono::milliseconds timeout) {
-  std::optional<Clock::time_point> end;
+  std::optional<Clock::time_point> begin;
   std::uint64_t known_map_version = 0;
   while (true) {
     Result<survey::Survey> survey = survey::Take(client, timeout);
     if (!survey.ok()) return survey.status();
+    // From the end of the first look: a silent node holds that up until the timeout.
+    const Clock::time_point now = Clock::now();
+    if (!begin) begin = now;
+    const Clock::duration waited = now - *begin;
     Result<ClusterStateView> state = client.ClusterState();
     // A map that came since the first look may still be on its way.
     if (state.ok() && known_map_version == 0) known_map_version = state->map_version;
-    const bool wait = state.ok() && (SomeoneLags(*state) || MayPass(*survey, *state));
-    // From the end of the first look: a silent node holds that up until the timeout.
-    if (!end) end = Clock::now() + kPasses;
-    if (!wait || Clock::now() >= *end) {
+    const bool wait = state.ok() && (SomeoneLags(*state) || MayPass(*survey, *state) ||
+                                     SomeoneIsNotMissedYet(*survey, *state, waited));
+    if (!wait || waited >= kPasses) {
       return Evidence{std::move(survey).value(), std::move(state), known_map_version};
     }
     std::this_thread::sleep_for(kDoctorPollInterval);
