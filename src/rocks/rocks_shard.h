@@ -79,6 +79,9 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   [[nodiscard]] rocksdb::ColumnFamilyHandle* family() const { return place_.family; }
 
  private:
+  /// More recent writes than these are drained in the pool.
+  static constexpr std::size_t kDrainOnLoopMax = 256;
+
   RocksShard(ShardPlace place, storage::Applied applied);
 
   static Result<storage::Applied> ReadApplied(ShardPlace place, rocksdb::ReadTier tier);

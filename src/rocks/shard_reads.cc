@@ -1,0 +1,192 @@
+// How a replica's data are read: one key, a range, or all of them.
+#include <utility>
+
+#include <rocksdb/perf_context.h>
+
+#include "rocks/checked_iterator.h"
+#include "rocks/rocks_shard.h"
+#include "rocks/rocks_status.h"
+
+namespace ringfort::rocks {
+namespace {
+
+using storage::RangePage;
+using storage::RangeQuery;
+using storage::ReadDepth;
+
+/// Deleted or overwritten entries between two that a range read finds. More than overwriting alone
+/// makes: of one key, RocksDB passes over eight (max_sequential_skip_in_iterations), then seeks.
+constexpr std::uint64_t kSkippedInMemoryMax = 64;
+/// In the pool it looks after so many whether somebody still waits: a few milliseconds.
+constexpr std::uint64_t kSkippedAtOnce = 10'000;
+
+rocksdb::ReadOptions AtDepth(ReadDepth depth) {
+  rocksdb::ReadOptions options;
+  if (depth == ReadDepth::kMemory) {
+    options.read_tier = rocksdb::kBlockCacheTier;
+    // A run of deleted entries is passed over in the pool: there is no end to what a loop would.
+    options.max_skippable_internal_keys = kSkippedInMemoryMax;
+  }
+  return options;
+}
+
+/// Reads a page from where `iterator` stands.
+RangePage TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on) {
+  RangePage page;
+  std::size_t bytes = 0;
+  const auto step = [&] { query.reverse ? iterator->Prev() : iterator->Next(); };
+  while (true) {
+    while (may_go_on && iterator->paused() && !query.is_over()) {
+      iterator->GoOn(query.reverse);
+      if (iterator->Valid() && !page.entries.empty() && iterator->key() == page.entries.back().key)
+        step();
+    }
+    if (!iterator->Valid()) break;
+    const std::size_t entry_bytes = iterator->key().size() + iterator->value().size();
+    if (!page.entries.empty() &&
+        (page.entries.size() >= query.entries_max || bytes + entry_bytes > query.bytes_max)) {
+      page.more = true;
+      break;
+    }
+    bytes += entry_bytes;
+    page.entries.push_back({iterator->key().ToString(), iterator->value().ToString()});
+    step();
+  }
+  return page;
+}
+
+class RocksCursor final : public storage::Cursor {
+ public:
+  /// Nothing is applied to the family meanwhile.
+  RocksCursor(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family) : name_(family->GetName()) {
+    rocksdb::ReadOptions options;
+    options.fill_cache = false;                           // What clients read often stays there.
+    options.background_purge_on_iterator_cleanup = true;  // It may end on a loop.
+    iterator_ = std::make_unique<CheckedIterator>(db, family, options);
+    again_ = std::make_unique<CheckedIterator>(db, family, options);
+    iterator_->SeekToFirst();
+  }
+
+  Result<bool> Next(std::size_t bytes_max, const Visit& visit) override {
+    std::size_t bytes = 0;
+    rocksdb::Status status;
+    do {
+      for (; iterator_->Valid() && bytes < bytes_max; iterator_->Next()) {
+        const rocksdb::Slice key = iterator_->key();
+        const rocksdb::Slice value = iterator_->value();
+        visit({key.data(), key.size()}, {value.data(), value.size()});
+        bytes += key.size() + value.size();
+        last_.assign(key.data(), key.size());
+      }
+      if (iterator_->Valid()) return true;
+      status = iterator_->Check();
+    } while (!status.ok() && ReadAgain());
+    if (!status.ok()) return ReadStatus(status, "read all of " + name_);
+    return false;
+  }
+
+ private:
+  /// Damage is believed of a read that fails twice: goes on behind the last entry that was read.
+  /// False: that was tried before.
+  bool ReadAgain() {
+    if (again_ == nullptr) return false;
+    iterator_ = std::move(again_);
+    if (last_.empty()) {
+      iterator_->SeekToFirst();
+    } else {
+      iterator_->Seek(last_);
+      if (iterator_->Valid() && iterator_->key() == last_) iterator_->Next();
+    }
+    return true;
+  }
+
+  const std::string name_;
+  std::unique_ptr<CheckedIterator> iterator_;
+  /// Of the same moment, for a second try. (A snapshot of RocksDB's would do, too; but where one
+  /// ends, it compacts what nobody else asked for, damaged tables among it.)
+  std::unique_ptr<CheckedIterator> again_;
+  std::string last_;
+};
+
+}  // namespace
+
+Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeValue& take) const {
+  {
+    const std::lock_guard lock(mutex_);
+    if (const auto* const recent = recent_.Find(key)) {
+      if (recent->value) take(*recent->value);
+      return recent->value.has_value();
+    }
+  }
+  if (rows_.Find(key, take)) return true;
+  const RowCache::Moment moment = rows_.now();
+  rocksdb::PinnableSlice slice;
+  const rocksdb::Status read =
+      place_.db->Get(AtDepth(depth), place_.family, rocksdb::Slice(key.data(), key.size()), &slice);
+  if (read.IsNotFound()) return false;
+  if (!read.ok()) return ReadStatus(read, "read from " + place_.family->GetName());
+  // Of a table that is not open, kBlockCacheTier says "the key may exist": ok, and an empty value.
+  // (DB::KeyMayExist tells the two apart, but not an error from an absent key.)
+  if (depth == ReadDepth::kMemory && slice.empty()) {
+    return Status(Code::kUnavailable,
+                  "the table of " + place_.family->GetName() + " is not open (read from disk)");
+  }
+  const std::string_view value(slice.data(), slice.size());
+  rows_.Offer(key, value, moment);
+  take(value);
+  return true;
+}
+
+Status RocksShard::DrainForRead(ReadDepth depth) const {
+  {
+    const std::lock_guard lock(mutex_);
+    if (recent_.size() == 0) return {};
+  }
+  if (depth == ReadDepth::kDisk) {
+    const std::lock_guard lock(applying_);
+    return Drain(/*may_wait=*/true);
+  }
+  const std::unique_lock lock(applying_, std::try_to_lock);
+  if (lock.owns_lock() && recent_.size() <= kDrainOnLoopMax && Drain(/*may_wait=*/false).ok()) {
+    return {};
+  }
+  return {Code::kUnavailable, "recent writes have to be sorted first (read in the pool)"};
+}
+
+Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) const {
+  if (query.end.has_value() && *query.end <= query.begin) return RangePage();
+  if (Status drained = DrainForRead(depth); !drained.ok()) return drained;
+  const rocksdb::Slice lower(query.begin);
+  rocksdb::Slice upper;
+  rocksdb::ReadOptions options = AtDepth(depth);
+  const bool pauses = depth == ReadDepth::kDisk && query.is_over != nullptr;
+  if (pauses) options.max_skippable_internal_keys = kSkippedAtOnce;
+  options.iterate_lower_bound = &lower;
+  if (query.end.has_value()) {
+    upper = rocksdb::Slice(*query.end);
+    options.iterate_upper_bound = &upper;
+  }
+  const std::uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
+  const std::uint64_t skipped_before = skipped;
+  CheckedIterator iterator(place_.db, place_.family, options);
+  query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
+  RangePage page = TakePage(&iterator, query, pauses);
+  place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
+  if (pauses && iterator.paused()) {
+    return Status(Code::kDeadlineExceeded, "nobody waits for the scan any more");
+  }
+  // Over damaged or uncached blocks an iterator just ends early: only its status tells
+  // [snapshot.iterator-status].
+  if (const rocksdb::Status status = iterator.Check(); !status.ok()) {
+    return ReadStatus(status, "read a range of " + place_.family->GetName());
+  }
+  return page;
+}
+
+std::unique_ptr<storage::Cursor> RocksShard::OpenCursor() {
+  const std::lock_guard lock(applying_);
+  WriteLast(/*may_wait=*/true).IgnoreError();  // The store has the error, and the node stops.
+  return std::make_unique<RocksCursor>(place_.db, place_.family);
+}
+
+}  // namespace ringfort::rocks

@@ -1,0 +1,233 @@
+// How the store opens its directory, finds out whose it is, and closes it.
+#include <chrono>
+#include <filesystem>
+#include <optional>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include <rocksdb/env.h>
+
+#include <unistd.h>
+
+#include "base/check.h"
+#include "features/features.h"
+#include "rocks/family_name.h"
+#include "rocks/flush_listener.h"
+#include "rocks/info_log.h"
+#include "rocks/rocks_status.h"
+#include "rocks/rocks_store.h"
+
+namespace ringfort::rocks {
+namespace {
+
+/// In the default column family, which holds nothing else.
+constexpr std::string_view kIncarnationKey = "incarnation";
+/// Of what lies in the column families (storage/encoding.h). Absent: release 0.1.0, which is 1.
+constexpr std::string_view kFormatKey = "format";
+constexpr std::string_view kFormat = "1";
+/// What an opened store writes beside its manifest: small files, and lines of RocksDB's own log.
+constexpr std::uint64_t kOpeningBytes = std::uint64_t{512} << 10;
+
+/// Says it in our words when the directory is another's: RocksDB's own error does not.
+Status CheckUnlocked(const std::string& dir) {
+  rocksdb::FileLock* lock = nullptr;
+  const std::string path = dir + "/LOCK";
+  const rocksdb::Status locked = rocksdb::Env::Default()->LockFile(path, &lock);
+  if (locked.ok()) {
+    rocksdb::Env::Default()->UnlockFile(lock).PermitUncheckedError();  // Opening locks it again.
+    return {};
+  }
+  if (::access(dir.c_str(), W_OK | X_OK) != 0) {
+    return {Code::kIoError, "cannot write in " + dir + ": " + locked.ToString() +
+                                " (let this user write there, or choose another directory)"};
+  }
+  return {Code::kIoError,
+          dir + " is in use by another process (stop it, or choose another data directory)"};
+}
+
+Status MakeDirectory(const std::string& dir) {
+  std::error_code error;
+  std::filesystem::create_directories(dir, error);
+  if (!error) return {};
+  return {Code::kIoError, "cannot make the directory " + dir + ": " + error.message() +
+                              " (make it yourself, or choose another one)"};
+}
+
+// A file that is not there was there when the files that name it were written.
+Status OpenStatus(const rocksdb::Status& error, std::string_view doing) {
+  return ReadStatus(error.IsPathNotFound() ? rocksdb::Status::Corruption(error.ToString()) : error,
+                    doing);
+}
+
+}  // namespace
+
+RocksStore::RocksStore(Options options)
+    : options_(std::move(options)),
+      errors_(std::make_shared<BackgroundErrors>()),
+      marks_(std::make_shared<DamageMarks>(options_.dir)),
+      budgets_(options_),
+      temporary_(options_.dir + "/snapshots") {}
+
+Result<std::unique_ptr<RocksStore>> RocksStore::Open(Options options) {
+  RF_CHECK(!options.incarnation.empty());
+  std::error_code ignored;  // What cannot be looked at, cannot be locked either: said there.
+  const bool exists = std::filesystem::exists(options.dir + "/CURRENT", ignored);
+  if (!exists && options.expect_existing) {
+    return Status(Code::kCorruption, "the shard data in " + options.dir +
+                                         " are gone, though this node has stored there before");
+  }
+  if (Status made = MakeDirectory(options.dir); !made.ok()) return made;
+  if (Status unlocked = CheckUnlocked(options.dir); !unlocked.ok()) return unlocked;
+
+  std::unique_ptr<RocksStore> store(new RocksStore(std::move(options)));
+  if (Status room = store->CheckRoom(); !room.ok()) return room;
+  if (Status opened = store->OpenFiles(exists); !opened.ok()) return opened;
+  // Only now: the directory is ours since RocksDB has its lock.
+  if (Status cleaned = store->temporary_.Clean(); !cleaned.ok()) return cleaned;
+  if (Status checked = store->CheckFormat(); !checked.ok()) return checked;
+  if (Status checked = store->CheckIncarnation(); !checked.ok()) return checked;
+  store->budgets_.writes->BeginToWait();
+  return store;
+}
+
+/// Opening writes a manifest anew, which is no longer than the one that is there.
+Status RocksStore::CheckRoom() const {
+  std::uint64_t needed = kLeftFreeBytes + kOpeningBytes;
+  std::error_code ignored;  // What cannot be listed, RocksDB cannot open.
+  for (const auto& file : std::filesystem::directory_iterator(options_.dir, ignored)) {
+    const bool is_manifest = file.path().filename().string().starts_with("MANIFEST-");
+    const std::uintmax_t bytes = is_manifest ? file.file_size(ignored) : 0;
+    if (!ignored) needed += bytes;
+  }
+  const std::uint64_t free = FreeBytes(options_.dir);
+  if (free >= needed) return {};
+  return {Code::kDiskFull,
+          "the disk of " + options_.dir + " is full: " + std::to_string(free >> 10) +
+              " KiB are free, and a start needs " + std::to_string((needed >> 10) + 1) +
+              " (make room there, then start the node again)"};
+}
+
+Result<std::vector<storage::ShardStore::Name>> RocksStore::ListIn(const std::string& dir) {
+  std::vector<std::string> families;
+  const rocksdb::Status listed =
+      rocksdb::DB::ListColumnFamilies(rocksdb::DBOptions(), dir, &families);
+  if (!listed.ok()) return OpenStatus(listed, "list the shards in " + dir);
+  std::vector<Name> names;
+  for (const std::string& family : families) {
+    if (const std::optional<Name> name = ParseFamilyName(family)) names.push_back(*name);
+  }
+  return names;
+}
+
+Status RocksStore::OpenFiles(bool exists) {
+  rocksdb::DBOptions db_options = budgets_.db;
+  db_options.create_if_missing = !exists;
+  db_options.info_log = std::make_shared<InfoLog>(options_.dir);
+  db_options.listeners.push_back(marks_);  // Before anybody acts on the error.
+  db_options.listeners.push_back(errors_);
+  db_options.listeners.push_back(work_);
+  if (options_.before_flush) {
+    db_options.listeners.push_back(std::make_shared<FlushListener>(options_.before_flush));
+  }
+
+  std::vector<std::string> names = {rocksdb::kDefaultColumnFamilyName};
+  if (exists) {
+    const rocksdb::Status listed =
+        rocksdb::DB::ListColumnFamilies(db_options, options_.dir, &names);
+    if (!listed.ok()) return OpenStatus(listed, "list the shards in " + options_.dir);
+  }
+  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  descriptors.reserve(names.size());
+  for (const std::string& name : names) {
+    if (name != rocksdb::kDefaultColumnFamilyName && !ParseFamilyName(name).has_value()) {
+      return {Code::kCorruption, options_.dir + " holds a column family " + name +
+                                     ", which Ringfort did not make (choose another directory)"};
+    }
+    descriptors.emplace_back(name, budgets_.column_family);
+    if (!marks_->Of(name).ok()) descriptors.back().options.disable_auto_compactions = true;
+  }
+
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::DB* db = nullptr;
+  const rocksdb::Status opened =
+      rocksdb::DB::Open(db_options, options_.dir, descriptors, &handles, &db);
+  if (!opened.ok()) return OpenStatus(opened, "open the shard data in " + options_.dir);
+  db_.reset(db);
+  for (std::size_t i = 0; i < handles.size(); ++i) {
+    if (const std::optional<Name> name = ParseFamilyName(names[i])) {
+      Family& family = families_[*name];
+      family.handle = handles[i];
+      budgets_.filters->Add(db, handles[i]);
+      family.damage = marks_->Of(names[i]);
+    } else {
+      default_family_ = handles[i];
+    }
+  }
+  return {};
+}
+
+Status RocksStore::CheckFormat() {
+  std::string found;
+  const rocksdb::Status read =
+      db_->Get(rocksdb::ReadOptions(), default_family_, kFormatKey, &found);
+  if (read.IsNotFound() || (read.ok() && found == kFormat)) return {};
+  if (read.ok()) return features::UnknownFormat("the shard data in " + options_.dir);
+  return ReadStatus(read, "read the format of " + options_.dir);
+}
+
+Status RocksStore::CheckIncarnation() {
+  std::string found;
+  const std::string wanted = options_.incarnation.ToString();
+  const rocksdb::Status read =
+      db_->Get(rocksdb::ReadOptions(), default_family_, kIncarnationKey, &found);
+  if (read.ok()) {
+    if (found == wanted) return {};
+    return {Code::kWrongCluster, "the shard data in " + options_.dir + " belong to incarnation " +
+                                     found + ", not to " + wanted +
+                                     " (give each node the data directory that is its own)"};
+  }
+  if (!read.IsNotFound()) return ReadStatus(read, "read the incarnation in " + options_.dir);
+  // Only a creation that was cut short leaves no mark, and it leaves no shard either.
+  if (options_.expect_existing || !families_.empty()) {
+    return {Code::kCorruption, "the shard data in " + options_.dir + " do not say whose they are"};
+  }
+  rocksdb::WriteOptions write;
+  write.disableWAL = true;
+  rocksdb::Status written = db_->Put(write, default_family_, kFormatKey, kFormat);
+  if (written.ok()) written = db_->Put(write, default_family_, kIncarnationKey, wanted);
+  if (written.ok()) written = db_->Flush(rocksdb::FlushOptions(), default_family_);
+  if (!written.ok()) return FinalStatus(written, "write the incarnation in " + options_.dir);
+  return {};
+}
+
+RocksStore::~RocksStore() {
+  if (db_ == nullptr) return;
+  EndWaiting();
+  for (const auto& [name, family] : families_) {
+    RF_CHECK(family.open.expired()) << FamilyName(name) << " is still open";
+  }
+  FlushBeforeClose();
+  for (auto& [name, family] : families_) {
+    family.shard.reset();
+    budgets_.filters->Remove(family.handle);
+    db_->DestroyColumnFamilyHandle(family.handle).PermitUncheckedError();  // Frees memory only.
+  }
+  db_->DestroyColumnFamilyHandle(default_family_).PermitUncheckedError();
+  db_->Close().PermitUncheckedError();  // What was to last was flushed and synced before.
+}
+
+void RocksStore::FlushBeforeClose() {
+  const auto deadline = std::chrono::steady_clock::now() + options_.flush_on_close_for;
+  for (const auto& [name, family] : families_) {
+    if (family.shard == nullptr) continue;
+    if (!health().ok() || std::chrono::steady_clock::now() >= deadline) return;
+    std::uint64_t bytes = 0;
+    db_->GetIntProperty(family.handle, rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+    // What is not flushed is replayed from the log.
+    if (FreeBytes(options_.dir) < bytes + 2 * kLeftFreeBytes) return;
+    family.shard->FlushUntil(deadline).IgnoreError();
+  }
+}
+
+}  // namespace ringfort::rocks
