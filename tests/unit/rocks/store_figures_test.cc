@@ -1,0 +1,70 @@
+// The figures by which an operator sees that RocksDB is behind.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "rocks/rocks_store.h"
+#include "tests/unit/rocks/scratch_dir.h"
+
+namespace ringfort::rocks {
+namespace {
+
+class StoreFigures : public testing::Test {
+ protected:
+  static constexpr storage::ShardStore::Name kName{ShardId(1), storage::Generation(1)};
+
+  void Open(const Options& options) {
+    store_ = RocksStore::Open(options).value();
+    ASSERT_TRUE(store_->Create({kName}).ok());
+    data_ = std::static_pointer_cast<RocksShard>(store_->Open(kName).value());
+  }
+  void Put() {
+    ASSERT_TRUE(data_->Apply({{.key = "key", .value = "value"}}, At(++index_), true).ok());
+  }
+  void ExpectFigure(const std::string& name, std::uint64_t value) const {
+    EXPECT_THAT(store_->Figures(), testing::Contains(testing::Pair(name, value)));
+  }
+
+  const ScratchDir scratch_;
+  std::mutex disk_;
+  std::unique_ptr<RocksStore> store_;
+  std::shared_ptr<RocksShard> data_;
+  std::uint64_t index_ = 0;
+};
+
+TEST_F(StoreFigures, CountTablesThatWaitForACompaction) {
+  Open(scratch_.options());
+  EXPECT_EQ(store_->PendingCompactionBytes(), 0U);
+  // Damaged data are not compacted.
+  ASSERT_TRUE(store_->MarkDamaged(kName, {Code::kCorruption, "for a test"}).ok());
+  for (int table = 0; table < 5; ++table) {
+    Put();
+    ASSERT_TRUE(data_->Flush().ok());
+  }
+  EXPECT_GT(store_->PendingCompactionBytes(), 0U);
+  ExpectFigure("estimate-pending-compaction-bytes", store_->PendingCompactionBytes());
+}
+
+TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
+  Options options = scratch_.options();
+  options.before_flush = [this] { const std::lock_guard wait(disk_); };
+  Open(options);
+  std::unique_lock slow_disk(disk_);  // Only now: a new store flushes, too.
+  for (int memtable = 0; memtable < 4; ++memtable) {
+    EXPECT_FALSE(store_->IsWriteStopped());
+    Put();
+    EXPECT_EQ(data_->FlushUntil(std::chrono::steady_clock::now()).code(), Code::kDeadlineExceeded);
+  }
+  EXPECT_TRUE(store_->IsWriteStopped());
+  ExpectFigure("is-write-stopped", 1);
+  slow_disk.unlock();
+  ASSERT_TRUE(data_->Flush().ok());
+  EXPECT_FALSE(store_->IsWriteStopped());
+}
+
+}  // namespace
+}  // namespace ringfort::rocks
