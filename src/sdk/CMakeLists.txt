@@ -18,7 +18,7 @@ target_link_options(ringfort_shared PRIVATE LINKER:--version-script=${CMAKE_CURR
 ringfort_compile_options(ringfort_shared)
 
 # The C interface, for other languages: a shared library that exports nothing else.
-add_library(ringfort_c SHARED c.cc)
+add_library(ringfort_c SHARED c.cc c_answer.cc c_arguments.cc)
 target_link_libraries(ringfort_c PRIVATE ringfort_sdk)
 set_target_properties(ringfort_c PROPERTIES
   OUTPUT_NAME ringfort-c VERSION ${PROJECT_VERSION} SOVERSION 0 EXPORT_NAME c

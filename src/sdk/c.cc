@@ -1,11 +1,9 @@
 // The C interface. Each call is an Async call of ringfort::Client whose answer many may wait for.
 #include "ringfort/c.h"
 
-#include <algorithm>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -17,28 +15,19 @@
 #include "base/fork_mark.h"
 #include "ringfort/client.h"
 #include "ringfort/version.h"
+#include "sdk/c_answer.h"
+#include "sdk/c_arguments.h"
 
 using ringfort::Code;
 using ringfort::Effect;
 using ringfort::Result;
 using ringfort::Status;
+using namespace ringfort::sdk;  // The C functions must stand outside of every namespace.
 
 static_assert(RINGFORT_OK == static_cast<int>(Code::kOk) &&
               RINGFORT_UNAVAILABLE == static_cast<int>(Code::kUnavailable) &&
               RINGFORT_INTERNAL == static_cast<int>(Code::kInternal) &&
               RINGFORT_EFFECT_UNKNOWN == static_cast<int>(Effect::kUnknown));
-
-struct ringfort_answer {
-  Status status = {};
-  ringfort::Key key = {};
-  std::string value = {};
-  ringfort::Version version = 0;
-  ringfort::TimeToLive ttl = std::nullopt;
-  std::vector<std::int64_t> counters = {};
-  std::vector<ringfort_answer> parts = {};
-  std::optional<ringfort::ScanRange> rest = std::nullopt;
-  std::string resume = {};
-};
 
 struct ringfort_client {
   struct Token {
@@ -138,186 +127,6 @@ class Future {
   void* context_ = nullptr;
 };
 
-std::string_view ViewOf(ringfort_bytes bytes) {
-  return {static_cast<const char*>(bytes.data), bytes.size};
-}
-
-std::string TextOf(ringfort_bytes bytes) {
-  return std::string(ViewOf(bytes));
-}
-
-ringfort::Key KeyOf(const ringfort_key& key) {
-  return {TextOf(key.shard_key), TextOf(key.sort_key)};
-}
-
-ringfort_bytes BytesOf(const std::string& text) {
-  return {text.data(), text.size()};
-}
-
-ringfort_key KeyOf(const ringfort::Key& key) {
-  return {BytesOf(key.shard_key), BytesOf(key.sort_key)};
-}
-
-/// What the caller gave, as far as this library knows it; or why that cannot be done.
-Result<ringfort_options> Read(const ringfort_options* given, std::uint32_t known_flags) {
-  ringfort_options options = RINGFORT_OPTIONS;
-  if (given == nullptr) return options;
-  const std::size_t size = given->struct_size;
-  if (size < offsetof(ringfort_options, limit)) {
-    return Status(Code::kInvalidArgument,
-                  "the options do not say how large they are (begin with RINGFORT_OPTIONS)");
-  }
-  std::memcpy(&options, given, std::min(size, sizeof options));
-  // Of a newer header: only what is not set can be passed over.
-  const auto* bytes = reinterpret_cast<const char*>(given);
-  if (size > sizeof options &&
-      std::any_of(bytes + sizeof options, bytes + size, [](char byte) { return byte != 0; })) {
-    return Status(Code::kUnsupported,
-                  "an option is newer than this library (install its newer release)");
-  }
-  if ((options.flags & ~known_flags) != 0 || options.reserved != 0) {
-    return Status(Code::kInvalidArgument, "the call does not know the flags " +
-                                              std::to_string(options.flags & ~known_flags) +
-                                              " (see ringfort_options in ringfort/c.h)");
-  }
-  return options;
-}
-
-ringfort::Timeout TimeoutOf(const ringfort_options& options) {
-  return ringfort::Timeout(options.timeout_ms);
-}
-
-ringfort::Consistency ConsistencyOf(const ringfort_options& options) {
-  return (options.flags & RINGFORT_ANY_REPLICA) != 0 ? ringfort::Consistency::kAnyReplica
-                                                     : ringfort::Consistency::kLinearizable;
-}
-
-std::optional<ringfort::Version> VersionOf(const ringfort_options& options) {
-  if ((options.flags & RINGFORT_IF_VERSION) == 0) return std::nullopt;
-  return options.version;
-}
-
-ringfort::TimeToLive TtlOf(const ringfort_options& options) {
-  if (options.ttl_ms == 0) return std::nullopt;
-  // What is over the limit is refused as such.
-  return std::chrono::milliseconds(std::min(options.ttl_ms, ringfort::limits::kTtlMaxMs + 1));
-}
-
-ringfort::Condition ConditionOf(const ringfort_options& options) {
-  return {.if_absent = (options.flags & RINGFORT_IF_ABSENT) != 0,
-          .if_present = (options.flags & RINGFORT_IF_PRESENT) != 0,
-          .if_version = VersionOf(options)};
-}
-
-ringfort::CounterOptions CounterOf(const ringfort_options& options) {
-  ringfort::CounterOptions counter{.initial = options.initial};
-  if ((options.flags & RINGFORT_FLOOR) != 0) counter.floor = options.floor;
-  if ((options.flags & RINGFORT_CEILING) != 0) counter.ceiling = options.ceiling;
-  return counter;
-}
-
-ringfort::MaxAge AgeOf(const ringfort_options& options) {
-  if (options.max_age_ms == 0) return std::nullopt;
-  constexpr std::uint64_t kRefusedMs = 2 * 86'400'000;
-  return std::chrono::milliseconds(std::min(options.max_age_ms, kRefusedMs));
-}
-
-bool IsLoose(const ringfort_options& options) {
-  return (options.flags & RINGFORT_AT_LEAST_ONCE) != 0;
-}
-
-ringfort::CallOptions CallOf(const ringfort_options& options) {
-  return {.timeout = TimeoutOf(options), .at_least_once = IsLoose(options)};
-}
-
-ringfort::GetOptions GetOf(const ringfort_options& options) {
-  return {.timeout = TimeoutOf(options),
-          .consistency = ConsistencyOf(options),
-          .max_age = AgeOf(options)};
-}
-
-/// NULL: all sort keys.
-ringfort::ScanRange RangeOf(const ringfort_range* range) {
-  ringfort::ScanRange wanted;
-  if (range == nullptr) return wanted;
-  wanted.begin = TextOf(range->begin);
-  if (range->end.data != nullptr) wanted.end = TextOf(range->end);
-  wanted.prefix = TextOf(range->prefix);
-  wanted.reverse = range->reverse != 0;
-  return wanted;
-}
-
-ringfort::ScanOptions ScanOf(const ringfort_options& options) {
-  ringfort::ScanOptions scan{.timeout = TimeoutOf(options),
-                             .consistency = ConsistencyOf(options),
-                             .keys_only = (options.flags & RINGFORT_KEYS_ONLY) != 0,
-                             .max_age = AgeOf(options)};
-  if (options.limit != 0) scan.limit = options.limit;
-  return scan;
-}
-
-// Answers.
-
-ringfort_answer AnswerOf(Status status) {
-  return {.status = std::move(status)};
-}
-
-ringfort_answer AnswerOf(Result<ringfort::Found> found) {
-  if (!found.ok()) return AnswerOf(found.status());
-  return {.value = std::move(found->value), .version = found->version, .ttl = found->ttl};
-}
-
-ringfort_answer AnswerOf(const Result<ringfort::Version>& written) {
-  if (!written.ok()) return AnswerOf(written.status());
-  return {.version = *written};
-}
-
-ringfort_answer AnswerOf(const Result<std::int64_t>& counter) {
-  if (!counter.ok()) return AnswerOf(counter.status());
-  return {.counters = {*counter}};
-}
-
-ringfort_answer AnswerOf(Result<ringfort::BatchResult> written) {
-  if (!written.ok()) return AnswerOf(written.status());
-  ringfort_answer answer{.version = written->version, .counters = std::move(written->counters)};
-  for (std::optional<ringfort::Found>& found : written->previous) {
-    answer.parts.push_back(found ? AnswerOf(Result<ringfort::Found>(*std::move(found)))
-                                 : AnswerOf(Status(Code::kNotFound, "there was no entry")));
-  }
-  return answer;
-}
-
-template <typename T>
-ringfort_answer AnswerOf(std::vector<Result<T>> results) {
-  ringfort_answer answer;
-  answer.parts.reserve(results.size());
-  for (Result<T>& result : results) answer.parts.push_back(AnswerOf(std::move(result)));
-  return answer;
-}
-
-std::vector<ringfort_answer> PartsOf(std::vector<ringfort::ScanEntry>* entries) {
-  std::vector<ringfort_answer> parts;
-  parts.reserve(entries->size());
-  for (ringfort::ScanEntry& entry : *entries) {
-    parts.push_back({.key = std::move(entry.key),
-                     .value = std::move(entry.value),
-                     .version = entry.version,
-                     .ttl = entry.ttl});
-  }
-  return parts;
-}
-
-ringfort_answer AnswerOf(Result<ringfort::ScanPage> page) {
-  if (!page.ok()) return AnswerOf(page.status());
-  return {.parts = PartsOf(&page->entries), .rest = std::move(page->rest)};
-}
-
-ringfort_answer AnswerOf(Result<ringfort::ScanAllPage> page) {
-  if (!page.ok()) return AnswerOf(page.status());
-  return {.parts = PartsOf(&page->entries),
-          .resume = page->more ? std::move(page->resume) : std::string()};
-}
-
 }  // namespace
 
 struct ringfort_call {
@@ -341,13 +150,6 @@ ringfort_call* Begin(const ringfort_client* client, const ringfort_options* give
   start(*options,
         [future = call->future](auto result) { future->Set(AnswerOf(std::move(result))); });
   return call;
-}
-
-std::vector<ringfort::Key> KeysOf(const ringfort_key* keys, std::size_t count) {
-  std::vector<ringfort::Key> copied;
-  copied.reserve(count);
-  for (std::size_t i = 0; i < count; ++i) copied.push_back(KeyOf(keys[i]));
-  return copied;
 }
 
 /// A change of a batch whose options make no sense is kept as an error of the whole.
@@ -591,67 +393,7 @@ void ringfort_call_free(ringfort_call* call) {
   delete call;
 }
 
-// Answers.
-
-int ringfort_answer_code(const ringfort_answer* answer) {
-  return static_cast<int>(answer->status.code());
-}
-
-const char* ringfort_answer_message(const ringfort_answer* answer) {
-  return answer->status.message().c_str();
-}
-
-int ringfort_answer_effect(const ringfort_answer* answer) {
-  return static_cast<int>(answer->status.effect());
-}
-
-std::uint32_t ringfort_answer_retry_after_ms(const ringfort_answer* answer) {
-  return static_cast<std::uint32_t>(answer->status.retry_after().count());
-}
-
-std::uint64_t ringfort_answer_version(const ringfort_answer* answer) {
-  return answer->version;
-}
-
-std::uint64_t ringfort_answer_ttl_ms(const ringfort_answer* answer) {
-  return answer->ttl ? static_cast<std::uint64_t>(answer->ttl->count()) : 0;
-}
-
-ringfort_bytes ringfort_answer_value(const ringfort_answer* answer) {
-  return BytesOf(answer->value);
-}
-
-ringfort_key ringfort_answer_key(const ringfort_answer* answer) {
-  return KeyOf(answer->key);
-}
-
-std::size_t ringfort_answer_counter_count(const ringfort_answer* answer) {
-  return answer->counters.size();
-}
-
-std::int64_t ringfort_answer_counter(const ringfort_answer* answer, std::size_t index) {
-  return answer->counters.at(index);
-}
-
-std::size_t ringfort_answer_part_count(const ringfort_answer* answer) {
-  return answer->parts.size();
-}
-
-const ringfort_answer* ringfort_answer_part(const ringfort_answer* answer, std::size_t index) {
-  return &answer->parts.at(index);
-}
-
-int ringfort_answer_rest(const ringfort_answer* answer, ringfort_range* rest) {
-  if (!answer->rest) return 0;
-  const ringfort::ScanRange& range = *answer->rest;
-  *rest = {BytesOf(range.begin), range.end ? BytesOf(*range.end) : ringfort_bytes{nullptr, 0},
-           BytesOf(range.prefix), range.reverse ? 1 : 0};
-  return 1;
-}
-
-ringfort_bytes ringfort_answer_resume(const ringfort_answer* answer) {
-  return BytesOf(answer->resume);
-}
+// Names.
 
 const char* ringfort_code_name(int code) {
   if (!std::in_range<std::underlying_type_t<Code>>(code)) return "Unknown";
