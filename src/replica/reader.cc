@@ -108,21 +108,14 @@ Status AnswerScan(const storage::ShardData& data, const proto::Scan& scan, stora
                   const std::function<bool()>& is_over, ReadTime* time, proto::ScanPage* page) {
   storage::RangeQuery query = QueryOf(scan);
   query.is_over = is_over;
-  while (query.begin < *query.end) {
-    auto found = data.Range(query, depth);
-    if (!found.ok()) return found.status();
-    page->set_more(found->more);
-    if (Status filled = FillPage(*found, scan.keys_only(), time, page); !filled.ok()) return filled;
-    // A page without entries says nowhere to go on from: where all have expired, the next are read.
-    if (!found->more || page->entries_size() > 0) break;
-    if (depth == storage::ReadDepth::kMemory) {
-      return {Code::kUnavailable, "many entries have expired (read on in the pool)"};
-    }
-    if (is_over && is_over()) return TooLate();
-    const std::string& last = found->entries.back().key;
-    scan.reverse() ? query.end = last : query.begin = storage::KeyAfter(last);
-  }
-  return Status::Ok();
+  // A page without entries would say nowhere to go on from.
+  query.living_at = time->applied;
+  const Result<storage::RangePage> found = data.Range(query, depth);
+  if (!found.ok()) return found.status();
+  // The pool may have read what was applied later [expiry.scan-time].
+  time->applied = std::max(time->applied, found->time);
+  page->set_more(found->more);
+  return FillPage(*found, scan.keys_only(), time, page);
 }
 
 }  // namespace

@@ -155,9 +155,10 @@ Result<std::vector<AppliedEntry>> StateMachine::Apply(std::span<const raft::Entr
   return outcomes;
 }
 
-void StateMachine::Commit() {
+ShardTime StateMachine::Commit() {
   sessions_.Commit();
   times_.Raise(staged_times_);
+  return times_.shard;
 }
 
 std::vector<storage::Mutation> StateMachine::Unwritten() const {

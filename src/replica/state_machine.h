@@ -128,7 +128,7 @@ class StateMachine final : private storage::MemoryState {
   }
 
   // storage::MemoryState
-  void Commit() override;
+  ShardTime Commit() override;
   [[nodiscard]] std::vector<storage::Mutation> Unwritten() const override;
   void MarkWritten() override;
 

@@ -21,6 +21,12 @@ class BackgroundErrors : public rocksdb::EventListener {
 
   /// Called by RocksDB when a flush or compaction failed.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
+  /// Forbids it: to resume, RocksDB would flush all memtables, without their marks
+  /// [log.last-batch].
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status /*error*/,
+                            bool* auto_recovery) override {
+    *auto_recovery = false;
+  }
 
  private:
   mutable std::mutex mutex_;

@@ -89,19 +89,32 @@ rocksdb::IOStatus PatientWrites::NewWritableFile(const std::string& path,
                                                  const rocksdb::FileOptions& options,
                                                  std::unique_ptr<rocksdb::FSWritableFile>* file,
                                                  rocksdb::IODebugContext* context) {
-  rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, context);
-  if (status.ok() && std::filesystem::path(path).parent_path() == dir_) {
-    *file = std::make_unique<File>(std::move(*file), path, this);
-  }
+  const auto make = [&] { return target()->NewWritableFile(path, options, file, context); };
+  if (std::filesystem::path(path).parent_path() != dir_) return make();
+  // A disk may have bytes left, and no inode.
+  rocksdb::IOStatus status = Repeat(path, make);
+  if (status.ok()) *file = std::make_unique<File>(std::move(*file), path, this);
   return status;
+}
+
+void PatientWrites::WaitForRoom() {
+  // Where it cannot wait, the write itself fails.
+  Write(dir_, 0, [] { return rocksdb::IOStatus::OK(); }).PermitUncheckedError();
 }
 
 rocksdb::IOStatus PatientWrites::Write(const std::string& path, std::uint64_t bytes,
                                        const std::function<rocksdb::IOStatus()>& write) {
+  return Repeat(path, [&] {
+    return FreeBytes(dir_) < bytes + kLeftFreeBytes
+               ? rocksdb::IOStatus::NoSpace("no room for " + path)
+               : write();
+  });
+}
+
+rocksdb::IOStatus PatientWrites::Repeat(const std::string& path,
+                                        const std::function<rocksdb::IOStatus()>& call) {
   for (bool again = false;; again = true) {
-    rocksdb::IOStatus status = FreeBytes(dir_) < bytes + kLeftFreeBytes
-                                   ? rocksdb::IOStatus::NoSpace("no room for " + path)
-                                   : write();
+    rocksdb::IOStatus status = call();
     if (status.IsNoSpace() && !again) ++waiting_;
     if (status.IsNoSpace() && AwaitRoom(path, again)) continue;
     if (status.IsNoSpace() || again) --waiting_;

@@ -44,6 +44,8 @@ class PatientWrites : public rocksdb::FileSystemWrapper {
   void BeginToWait() { phase_ = Phase::kOpen; }
   /// The store is to be closed: nobody waits any more.
   void EndWaiting() { phase_ = Phase::kClosing; }
+  /// Waits as a small write would.
+  void WaitForRoom();
   /// Whether a write waits for room now.
   [[nodiscard]] bool IsWaiting() const { return waiting_ > 0; }
 
@@ -56,9 +58,11 @@ class PatientWrites : public rocksdb::FileSystemWrapper {
   class File;
   enum class Phase : std::uint8_t { kOpening, kOpen, kClosing };
 
-  /// Makes `write` once there is room for `bytes`, and again where there was none after all.
+  /// Makes `write` once there is room for `bytes`.
   rocksdb::IOStatus Write(const std::string& path, std::uint64_t bytes,
                           const std::function<rocksdb::IOStatus()>& write);
+  /// Makes the call again and again while it finds no room.
+  rocksdb::IOStatus Repeat(const std::string& path, const std::function<rocksdb::IOStatus()>& call);
   /// False where waiting is no help. The write has waited before, or not.
   bool AwaitRoom(const std::string& path, bool again);
   /// Tells of a failed write.

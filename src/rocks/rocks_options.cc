@@ -38,7 +38,8 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   db.avoid_flush_during_shutdown = true;
   // What is allocated ahead of a write is no longer free when PatientWrites looks.
   db.allow_fallocate = false;
-  // An error is final for the node; RocksDB must not carry on behind its back.
+  // An error is final for the node; RocksDB must not carry on behind its back. (For a full disk
+  // this is not enough: see BackgroundErrors.)
   db.max_bgerror_resume_count = 0;
   // Write back as we go instead of in one burst that a synced log write would wait behind.
   db.bytes_per_sync = kMiB;
@@ -90,9 +91,8 @@ rocksdb::ColumnFamilyOptions ReplicaOptions(std::shared_ptr<rocksdb::Cache> cach
 Budgets::Budgets(const Options& options)
     : write_buffers(std::make_shared<rocksdb::WriteBufferManager>(kMemtablesBytesNever)),
       flushes(std::make_unique<FlushPolicy>(write_buffers, options.write_buffer_bytes)),
-      writes(std::make_shared<PatientWrites>(
-          std::make_shared<NoOptionsFiles>(rocksdb::FileSystem::Default()), options.dir,
-          options.write_failures)),
+      writes(std::make_shared<PatientWrites>(std::make_shared<NoOptionsFiles>(options.file_system),
+                                             options.dir, options.write_failures)),
       cache(rocksdb::NewLRUCache(options.block_cache_bytes, /*num_shard_bits=*/-1,
                                  /*strict_capacity_limit=*/false, /*high_pri_pool_ratio=*/0.5)),
       filters(std::make_shared<ExpiryFilters>()),

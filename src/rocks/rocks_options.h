@@ -9,6 +9,7 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>
+#include <rocksdb/file_system.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 #include <rocksdb/write_buffer_manager.h>
@@ -44,6 +45,8 @@ struct Options {
   /// It cannot refuse: where the log failed, it must stop the node. Usable until the store is
   /// closed.
   std::function<void()> before_flush;
+  /// Tests give one that is slow or fails.
+  std::shared_ptr<rocksdb::FileSystem> file_system = rocksdb::FileSystem::Default();
   /// Of writes that fail, or find the disk full.
   WriteFailureHooks write_failures;
   /// What imports leave free of the disk, as storage::ReserveOf has it.

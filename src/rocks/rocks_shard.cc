@@ -113,6 +113,12 @@ bool RocksShard::IsFlushing() const {
          flushing > 0;
 }
 
+Result<WriteGate::Pass> RocksShard::PassGate(bool may_wait) const {
+  if (may_wait) return WriteGate::Pass();
+  if (WriteGate::Pass pass = place_.gate->TryPass()) return pass;
+  return Status(Code::kOverloaded, "a replica is being made or dropped (try again soon)");
+}
+
 Status RocksShard::MakeRoom(bool may_wait) {
   if (!place_.flushes->IsExhausted()) return {};
   if (!may_wait) {
@@ -135,7 +141,7 @@ Status RocksShard::MakeRoom(bool may_wait) {
 bool RocksShard::DeleteFew(const Mutation& range, rocksdb::WriteBatch* batch) const {
   RangeQuery query{.begin = range.key, .end = range.value};
   query.entries_max = kFewEntries;
-  const Result<RangePage> page = Range(query, ReadDepth::kMemory);
+  const Result<RangePage> page = ReadPage(query, ReadDepth::kMemory, {});
   if (!page.ok() || page->more) return false;
   for (const storage::RangeEntry& entry : page->entries) {
     RF_CHECK(batch->Delete(place_.family, entry.key).ok());
@@ -171,6 +177,8 @@ rocksdb::WriteBatch RocksShard::BatchOf(const std::vector<Mutation>& mutations) 
 }
 
 Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) const {
+  const Result<WriteGate::Pass> pass = PassGate(may_wait);
+  if (!pass.ok()) return pass.status();
   rocksdb::WriteBatch batch = BatchOf(mutations);
   RowCache::Writing writing(&rows_, mutations);
   rocksdb::WriteOptions options;
@@ -254,6 +262,8 @@ Status RocksShard::BeginFlush(bool may_wait) {
     return {Code::kOverloaded, "a flush waits for room on the disk (make room there)"};
   }
   if (Status last = WriteLast(may_wait); !last.ok()) return last;
+  const Result<WriteGate::Pass> pass = PassGate(may_wait);
+  if (!pass.ok()) return pass.status();
   rocksdb::FlushOptions options;
   options.wait = false;
   options.allow_write_stall = true;  // As when RocksDB chooses the moment: this one is as good.
@@ -293,7 +303,7 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
     const std::lock_guard guard(mutex_);
     applied_ = applied;
   }
-  if (state_ != nullptr) state_->Commit();
+  if (state_ != nullptr) time_ = state_->Commit();
   // Where that is not possible now, the next Apply tries it again.
   if (place_.flushes->IsDue(this)) BeginFlush(/*may_wait=*/false).IgnoreError();
   return {};

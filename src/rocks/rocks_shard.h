@@ -20,6 +20,7 @@
 #include "rocks/patient_writes.h"
 #include "rocks/recent_writes.h"
 #include "rocks/row_cache.h"
+#include "rocks/write_gate.h"
 #include "storage/shard_store.h"
 
 namespace ringfort::rocks {
@@ -30,6 +31,7 @@ struct ShardPlace {
   rocksdb::ColumnFamilyHandle* family;
   FlushPolicy* flushes;
   const PatientWrites* writes;
+  WriteGate* gate;
   std::shared_ptr<rocksdb::Cache> cache;
   BackgroundErrors* errors;
   const DamageMarks* marks;
@@ -90,11 +92,14 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
   void TryFlush() override;
 
-  /// Before a range is read. kUnavailable: not at that depth.
-  Status DrainForRead(storage::ReadDepth depth) const;
-
   // With applying_.
 
+  /// Of what RocksDB has. Lets go of `until_viewed`, if that holds a lock, before it reads.
+  [[nodiscard]] Result<storage::RangePage> ReadPage(
+      const storage::RangeQuery& query, storage::ReadDepth depth,
+      std::unique_lock<std::mutex> until_viewed) const;
+  /// For a call that joins RocksDB's queue of writers. kOverloaded: not without waiting.
+  [[nodiscard]] Result<WriteGate::Pass> PassGate(bool may_wait) const;
   Status MakeRoom(bool may_wait);
   [[nodiscard]] rocksdb::WriteBatch BatchOf(const std::vector<storage::Mutation>& mutations) const;
   /// Deletes the entries of the range one by one; false: they are many, or not all in memory.
@@ -117,11 +122,12 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   const ShardPlace place_;
   mutable RowCache rows_;
   mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
-  /// Held while something is written to the column family.
+  /// Held while something is written to the column family, and while a range takes its view.
   mutable std::mutex applying_;
   storage::MemoryState* state_ = nullptr;  // Guarded by applying_.
   /// What a state that was detached had not written.
   std::vector<storage::Mutation> left_behind_;  // Guarded by applying_.
+  ShardTime time_;                              // Guarded by applying_.
   storage::Applied written_;                    // Guarded by applying_.
   mutable std::mutex mutex_;
   /// Changed with both mutexes, read with either.

@@ -18,6 +18,12 @@ std::vector<storage::ShardStore::Name> RocksStore::List() const {
   return names;
 }
 
+rocksdb::Status RocksStore::ChangeFamilies(const std::function<rocksdb::Status()>& change) {
+  budgets_.writes->WaitForRoom();  // Here, where nobody waits behind it.
+  const WriteGate::Closed closed(&gate_);
+  return change();
+}
+
 Status RocksStore::Create(const std::vector<Name>& names) {
   const std::lock_guard lock(mutex_);
   std::vector<Name> missing;
@@ -30,8 +36,8 @@ Status RocksStore::Create(const std::vector<Name>& names) {
   }
   if (missing.empty()) return {};
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  const rocksdb::Status created =
-      db_->CreateColumnFamilies(budgets_.column_family, family_names, &handles);
+  const rocksdb::Status created = ChangeFamilies(
+      [&] { return db_->CreateColumnFamilies(budgets_.column_family, family_names, &handles); });
   for (std::size_t i = 0; i < missing.size(); ++i) {
     if (i < handles.size()) {
       families_[missing[i]].handle = handles[i];
@@ -67,6 +73,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .family = family.handle,
                           .flushes = budgets_.flushes.get(),
                           .writes = budgets_.writes.get(),
+                          .gate = &gate_,
                           .cache = budgets_.cache,
                           .errors = errors_.get(),
                           .marks = marks_.get(),
@@ -150,7 +157,8 @@ Status RocksStore::Drop(Name name) {
   RF_CHECK(found->second.open.expired()) << FamilyName(name) << " is still open";
   found->second.shard.reset();  // Nothing is flushed any more.
   budgets_.filters->Remove(found->second.handle);
-  const rocksdb::Status dropped = db_->DropColumnFamily(found->second.handle);
+  const rocksdb::Status dropped =
+      ChangeFamilies([&] { return db_->DropColumnFamily(found->second.handle); });
   if (!dropped.ok()) {
     const Status error = FinalStatus(dropped, "drop " + FamilyName(name));
     errors_->Record(error);

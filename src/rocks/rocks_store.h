@@ -7,6 +7,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -25,6 +26,7 @@
 #include "rocks/rocks_shard.h"
 #include "rocks/temporary_dirs.h"
 #include "rocks/work_meter.h"
+#include "rocks/write_gate.h"
 #include "storage/shard_store.h"
 
 namespace ringfort::rocks {
@@ -109,6 +111,8 @@ class RocksStore : public storage::ShardStore {
   Status Adopt(Name name, const rocksdb::ExportImportFilesMetaData& tables);
   /// So many bytes imports may fill: what is free, less the reserve.
   [[nodiscard]] std::uint64_t BytesForImports() const;
+  /// Makes, imports or drops column families by `change`, which nobody on a loop waits for.
+  rocksdb::Status ChangeFamilies(const std::function<rocksdb::Status()>& change);
   void FlushBeforeClose();
   /// Returns how many of its entries have expired.
   std::uint64_t Reclaim(Name name);
@@ -122,6 +126,7 @@ class RocksStore : public storage::ShardStore {
   const Budgets budgets_;
   TemporaryDirs temporary_;
   ImportRoom import_room_;
+  WriteGate gate_;
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb::ColumnFamilyHandle* default_family_ = nullptr;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -93,18 +94,19 @@ void RowCache::Writing::NoteKnown() {
   for (const std::size_t i : known_) {
     cache_->cache_->Erase(CacheKey(cache_->id_, mutations_[i].key).slice());
   }
+  // Only the last of each key: readers take no lock, and would see the others.
+  const auto key_of = [this](std::size_t i) -> std::string_view { return mutations_[i].key; };
+  std::ranges::sort(known_, std::greater(), [&](std::size_t i) { return std::pair(key_of(i), i); });
+  known_.erase(std::ranges::unique(known_, {}, key_of).begin(), known_.end());
 }
 
 RowCache::Writing::~Writing() {
   for (const std::size_t i : known_) {
     if (!done_) break;
-    // In their order: the last one of a key counts.
     const storage::Mutation& mutation = mutations_[i];
     if (mutation.kind == storage::Mutation::Kind::kPut &&
         mutation.value_bytes() <= kValueBytesMax) {
       cache_->Insert(mutation.key, mutation.WholeValue());
-    } else {
-      cache_->cache_->Erase(CacheKey(cache_->id_, mutation.key).slice());
     }
   }
   const std::lock_guard lock(cache_->mutex_);

@@ -50,7 +50,7 @@ class RowCache {
     /// Forgets all rows where a range is deleted: nobody knows which of its keys are here.
     void NoteKnown();
 
-    /// Those whose keys were here.
+    /// Of each key that was here, the last mutation.
     std::vector<std::size_t> known_;
     bool done_ = false;
   };

@@ -6,6 +6,7 @@
 #include "rocks/checked_iterator.h"
 #include "rocks/rocks_shard.h"
 #include "rocks/rocks_status.h"
+#include "storage/page_builder.h"
 
 namespace ringfort::rocks {
 namespace {
@@ -30,29 +31,19 @@ rocksdb::ReadOptions AtDepth(ReadDepth depth) {
   return options;
 }
 
-/// Reads a page from where `iterator` stands.
-RangePage TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on) {
-  RangePage page;
-  std::size_t bytes = 0;
+/// Offers entries from where `iterator` stands.
+void TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on,
+              storage::PageBuilder* page) {
   const auto step = [&] { query.reverse ? iterator->Prev() : iterator->Next(); };
   while (true) {
     while (may_go_on && iterator->paused() && !query.is_over()) {
       iterator->GoOn(query.reverse);
-      if (iterator->Valid() && !page.entries.empty() && iterator->key() == page.entries.back().key)
-        step();
+      if (iterator->Valid() && page->EndsWith(iterator->key().ToStringView())) step();
     }
-    if (!iterator->Valid()) break;
-    const std::size_t entry_bytes = iterator->key().size() + iterator->value().size();
-    if (!page.entries.empty() &&
-        (page.entries.size() >= query.entries_max || bytes + entry_bytes > query.bytes_max)) {
-      page.more = true;
-      break;
-    }
-    bytes += entry_bytes;
-    page.entries.push_back({iterator->key().ToString(), iterator->value().ToString()});
+    if (!iterator->Valid()) return;
+    if (!page->Offer(iterator->key().ToStringView(), iterator->value().ToStringView())) return;
     step();
   }
-  return page;
 }
 
 class RocksCursor final : public storage::Cursor {
@@ -137,25 +128,21 @@ Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeV
   return true;
 }
 
-Status RocksShard::DrainForRead(ReadDepth depth) const {
-  {
-    const std::lock_guard lock(mutex_);
-    if (recent_.size() == 0) return {};
+Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) const {
+  const bool may_wait = depth == ReadDepth::kDisk;
+  std::unique_lock lock(applying_, std::defer_lock);
+  if (may_wait) {
+    lock.lock();
+    if (Status drained = Drain(may_wait); !drained.ok()) return drained;
+  } else if (!lock.try_lock() || recent_.size() > kDrainOnLoopMax || !Drain(may_wait).ok()) {
+    return Status(Code::kUnavailable, "recent writes have to be sorted first (read in the pool)");
   }
-  if (depth == ReadDepth::kDisk) {
-    const std::lock_guard lock(applying_);
-    return Drain(/*may_wait=*/true);
-  }
-  const std::unique_lock lock(applying_, std::try_to_lock);
-  if (lock.owns_lock() && recent_.size() <= kDrainOnLoopMax && Drain(/*may_wait=*/false).ok()) {
-    return {};
-  }
-  return {Code::kUnavailable, "recent writes have to be sorted first (read in the pool)"};
+  return ReadPage(query, depth, std::move(lock));
 }
 
-Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) const {
+Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
+                                       std::unique_lock<std::mutex> until_viewed) const {
   if (query.end.has_value() && *query.end <= query.begin) return RangePage();
-  if (Status drained = DrainForRead(depth); !drained.ok()) return drained;
   const rocksdb::Slice lower(query.begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
@@ -169,8 +156,10 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
   const std::uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
   const std::uint64_t skipped_before = skipped;
   CheckedIterator iterator(place_.db, place_.family, options);
+  storage::PageBuilder page(query, depth, time_);  // [expiry.scan-time]
+  if (until_viewed) until_viewed.unlock();
   query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
-  RangePage page = TakePage(&iterator, query, pauses);
+  TakePage(&iterator, query, pauses, &page);
   place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
   if (pauses && iterator.paused()) {
     return Status(Code::kDeadlineExceeded, "nobody waits for the scan any more");
@@ -180,7 +169,7 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
   if (const rocksdb::Status status = iterator.Check(); !status.ok()) {
     return ReadStatus(status, "read a range of " + place_.family->GetName());
   }
-  return page;
+  return std::move(page).Finish();
 }
 
 std::unique_ptr<storage::Cursor> RocksShard::OpenCursor() {

@@ -79,11 +79,12 @@ Status RocksStore::Adopt(Name name, const rocksdb::ExportImportFilesMetaData& ta
   rocksdb::ImportColumnFamilyOptions import;
   import.move_files = true;  // By links: the tables are synced already.
   rocksdb::ColumnFamilyHandle* handle = nullptr;
-  const rocksdb::Status made =
-      tables.files.empty()  // RocksDB imports no less than one table.
-          ? db_->CreateColumnFamily(budgets_.column_family, FamilyName(name), &handle)
-          : db_->CreateColumnFamilyWithImport(budgets_.column_family, FamilyName(name), import,
-                                              tables, &handle);
+  const rocksdb::Status made = ChangeFamilies([&] {
+    return tables.files.empty()  // RocksDB imports no less than one table.
+               ? db_->CreateColumnFamily(budgets_.column_family, FamilyName(name), &handle)
+               : db_->CreateColumnFamilyWithImport(budgets_.column_family, FamilyName(name), import,
+                                                   tables, &handle);
+  });
   if (made.ok()) {
     const std::lock_guard lock(mutex_);
     families_[name].handle = handle;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "sim/hashed_map.h"
 #include "storage/encoding.h"
+#include "storage/page_builder.h"
 
 namespace ringfort::sim {
 
@@ -19,20 +20,6 @@ using storage::RangeQuery;
 using storage::ReadDepth;
 
 namespace {
-
-/// Takes one entry more; false when the page is full.
-bool Take(const RawMap::value_type& entry, const RangeQuery& query, std::size_t* bytes,
-          RangePage* page) {
-  const std::size_t entry_bytes = entry.first.size() + entry.second.size();
-  if (!page->entries.empty() &&
-      (page->entries.size() >= query.entries_max || *bytes + entry_bytes > query.bytes_max)) {
-    page->more = true;
-    return false;
-  }
-  *bytes += entry_bytes;
-  page->entries.push_back({entry.first, entry.second});
-  return true;
-}
 
 /// Data from some key on that the disk gives back no more.
 class Rot {
@@ -108,23 +95,23 @@ class MemoryShardData : public storage::ShardData {
   [[nodiscard]] Result<RangePage> Range(const RangeQuery& query, ReadDepth depth) const override {
     const std::lock_guard lock(mutex_);
     if (Misses(depth)) return Missed();
-    RangePage page;
-    if (query.end.has_value() && *query.end <= query.begin) return page;
+    if (query.end.has_value() && *query.end <= query.begin) return RangePage();
     const auto begin = now_.map.lower_bound(query.begin);
     const auto end = query.end.has_value() ? now_.map.lower_bound(*query.end) : now_.map.end();
-    std::size_t bytes = 0;
+    storage::PageBuilder page(query, depth, time_);
     if (query.reverse) {
       for (auto at = end; at != begin;) {
-        if (rot_.Has(std::prev(at)->first)) return Rot::Unreadable();
-        if (!Take(*--at, query, &bytes, &page)) break;
+        --at;
+        if (rot_.Has(at->first)) return Rot::Unreadable();
+        if (!page.Offer(at->first, at->second)) break;
       }
     } else {
       for (auto at = begin; at != end; ++at) {
         if (rot_.Has(at->first)) return Rot::Unreadable();
-        if (!Take(*at, query, &bytes, &page)) break;
+        if (!page.Offer(at->first, at->second)) break;
       }
     }
-    return page;
+    return std::move(page).Finish();
   }
 
   [[nodiscard]] std::unique_ptr<storage::Cursor> OpenCursor() override {
@@ -145,7 +132,7 @@ class MemoryShardData : public storage::ShardData {
       Record(mutation);
     }
     applied_ = applied;
-    if (state_ != nullptr) state_->Commit();
+    if (state_ != nullptr) time_ = state_->Commit();
     if (on_apply_) on_apply_(shard_, before, applied);
     if (Happens(whims_.flush_one_in)) FlushLocked();
     return {};
@@ -314,6 +301,7 @@ class MemoryShardData : public storage::ShardData {
   HashedMap flushed_;
   Applied applied_;
   storage::MemoryState* state_ = nullptr;
+  ShardTime time_;
   std::vector<Mutation> left_behind_;
   Rot rot_;
   /// What a process marked; and what an earlier one did.

@@ -1,3 +1,3 @@
 ringfort_library(storage
-  SOURCES disk_room.cc encoding.cc
+  SOURCES disk_room.cc encoding.cc page_builder.cc
   LINKS ringfort_base ringfort_features ringfort_raft)

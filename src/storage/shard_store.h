@@ -61,9 +61,12 @@ struct RangeQuery {
   bool reverse = false;               ///< From the end to the beginning.
   std::uint32_t entries_max = 1000;   ///< At most so many entries,
   std::uint32_t bytes_max = 1 << 20;  ///< and so many bytes, but at least one entry.
-  /// Asked now and then in a long run of deleted entries; true ends the read with
+  /// Asked now and then in a long run of deleted or ended entries; true ends the read with
   /// kDeadlineExceeded. May be null.
   std::function<bool()> is_over = nullptr;
+  /// The range holds users' values. The page begins at the first that has not ended by this time,
+  /// nor by the page's own. Later ones may have.
+  std::optional<ShardTime> living_at = std::nullopt;
 };
 
 struct RangeEntry {
@@ -75,6 +78,9 @@ struct RangePage {
   std::vector<RangeEntry> entries;
   /// More entries follow inside the range.
   bool more = false;
+  /// The shard's time at the page's moment [expiry.scan-time], or `living_at` where that is later.
+  /// The store knows it only once it has applied something.
+  ShardTime time = {};
 };
 
 /// Called with the outcome. A kUnavailable from a kMemory read means: ask again with kDisk.
@@ -100,8 +106,9 @@ class Cursor {
 class MemoryState {
  public:
   virtual ~MemoryState() = default;
-  /// The mutations of an Apply are in the data: what was staged with them holds.
-  virtual void Commit() = 0;
+  /// The mutations of an Apply are in the data: what was staged with them holds. Returns the
+  /// shard's time from now on.
+  virtual ShardTime Commit() = 0;
   /// What has changed since MarkWritten(). They borrow nothing.
   [[nodiscard]] virtual std::vector<Mutation> Unwritten() const = 0;
   virtual void MarkWritten() = 0;

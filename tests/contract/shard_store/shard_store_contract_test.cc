@@ -70,10 +70,10 @@ class ShardStoreContract : public testing::TestWithParam<NamedWorld> {
   std::unique_ptr<ShardStoreWorld> world_;
 };
 
-/// Counts what was applied, in memory.
+/// Counts what was applied, in memory. That is its time, too.
 class Count final : public MemoryState {
  public:
-  void Commit() override { ++count_; }
+  ShardTime Commit() override { return ShardTime(++count_); }
   [[nodiscard]] std::vector<Mutation> Unwritten() const override {
     if (count_ == written_) return {};
     return {Put("count", std::to_string(count_))};
@@ -112,6 +112,34 @@ TEST_P(ShardStoreContract, StateInMemoryIsWrittenWithTheDataThatItBelongsTo) {
   EXPECT_EQ(data->applied(), At(3));
   EXPECT_EQ(Get(*data, "newest"), "3");
   EXPECT_EQ(Get(*data, "count"), "3");
+}
+
+// [expiry.scan-time]
+TEST_P(ShardStoreContract, APageHasTheTimeOfItsDataAndMayBeginBehindWhatHasEnded) {
+  auto data = Open(kFirst);
+  Count count;
+  data->Attach(&count);
+  const auto ending = [](const std::string& key, std::uint64_t time) {
+    return Put(key, EncodeValue(LogIndex(1), "v", ShardTime(time)));
+  };
+  std::vector<Mutation> puts = {ending("b", 3), ending("c", 9), ending("d", 2)};
+  for (int i = 0; i < 1000; ++i) puts.push_back(ending("a" + std::to_string(i), 2));
+  ASSERT_TRUE(data->Apply(puts, At(1), true).ok());
+  ASSERT_TRUE(data->Apply({}, At(2), true).ok());
+  data->Detach(&count);
+  RangeQuery query{.begin = "a", .end = "e", .entries_max = 1};
+  const auto first = [&] { return Range(*data, query).at(0).first; };
+  EXPECT_EQ(data->Range(query, ReadDepth::kDisk)->time, ShardTime(2));
+  EXPECT_EQ(first(), "a0");
+  query.living_at = ShardTime(1);
+  EXPECT_EQ(first(), "b");
+  query.living_at = ShardTime(3);
+  EXPECT_EQ(first(), "c");
+  EXPECT_EQ(data->Range(query, ReadDepth::kMemory).status().code(), Code::kUnavailable);
+  query.is_over = [] { return true; };
+  EXPECT_EQ(data->Range(query, ReadDepth::kDisk).status().code(), Code::kDeadlineExceeded);
+  query.reverse = true;
+  EXPECT_EQ(first(), "c");
 }
 
 // Small and large ones, of keys that are read often: a store may keep each in another place.

@@ -114,7 +114,7 @@ TEST_F(EntriesThatEnd, AreNotAllTouchedAtOnceWhereTheyAreLarge) {
 /// A primary on node 1 of three.
 class PrimaryOfEntriesThatEnd : public testing::Test {
  protected:
-  PrimaryOfEntriesThatEnd() {
+  explicit PrimaryOfEntriesThatEnd(const LoneReplicaSetup& setup = {}) : world_(setup) {
     world_.level = features::kExpiry;
     world_.time_of_day = {ShardTime(kSecondUs), true};
     world_.Lead();
@@ -223,6 +223,33 @@ TEST_F(PrimaryOfEntriesThatEnd, AClockThatNobodyAgreesWithDoesNotEndThem) {
   world_.Settle();
   ASSERT_EQ(got->calls, 1);
   EXPECT_TRUE(got->response.got().entries(0).found());
+}
+
+class PrimaryThatReadsFromDisk : public PrimaryOfEntriesThatEnd {
+ protected:
+  PrimaryThatReadsFromDisk() : PrimaryOfEntriesThatEnd({.whims = {.miss_one_in = 1}}) {}
+};
+
+// [expiry.scan-time]
+TEST_F(PrimaryThatReadsFromDisk, AScanShowsNoEntryBesideOneThatWasPutAfterItsEnd) {
+  AskPut("first holder", 100);
+  Lease();
+  proto::Request request;
+  request.mutable_scan()->set_whole_shard(true);
+  const auto scan = world_.Ask(request);
+  world_.RunReadyPasses();
+  ASSERT_FALSE(world_.pool_is_empty());
+  world_.Move(milliseconds(150));
+  const auto put = world_.Ask(WriteRequest(session_, ++sequence_, {Put("next holder", "1")}));
+  world_.RunReadyPasses();
+  ASSERT_TRUE(world_.Sync());
+  world_.Acknowledge(2);
+  world_.RunReadyPasses();
+  ASSERT_EQ(put->calls, 1);
+  ASSERT_EQ(scan->calls, 0);
+  world_.Settle();
+  ASSERT_EQ(scan->response.scan_page().entries_size(), 1);
+  EXPECT_EQ(scan->response.scan_page().entries(0).key().sort_key(), "next holder");
 }
 
 }  // namespace

@@ -172,6 +172,32 @@ TEST_F(Reader, APageEndsAtItsBytes) {
   EXPECT_EQ(ScanAll(scan), Expected(scan));  // The one over the limit has a page of its own.
 }
 
+// [expiry.scan-time] The run: "a" and "b" have ended and fill a page. Before the next is read, one
+// batch puts "a" and "z". The answer has "z" alone.
+TEST_F(Reader, APageBehindEntriesThatHaveEndedIsOfOneMoment) {
+  for (const char* key : {"a", "b"}) {
+    const storage::Mutation put{storage::Mutation::Kind::kPut, storage::EncodeDataKey("s", key),
+                                storage::EncodeValue(shard_.next(), "old", ShardTime(5))};
+    ASSERT_TRUE(shard_.data().Apply({put}, {shard_.next(), Term(1)}, true).ok());
+  }
+  Store({"s", "c"}, "old");
+  proto::Request request;
+  request.mutable_scan()->set_shard_key("s");
+  request.mutable_scan()->set_entries_max(2);
+  const auto write_meanwhile = [this, looks = 0]() mutable {
+    if (++looks == 2) {  // The first is before anything is read.
+      for (const char* key : {"a", "z"}) Store({"s", key}, "new");
+    }
+    return false;
+  };
+  ReadTime time{ShardTime(5), ShardTime(5)};
+  proto::Response response;
+  ASSERT_TRUE(
+      AnswerRead(shard_.data(), request, ReadDepth::kDisk, &time, &response, write_meanwhile).ok());
+  ASSERT_EQ(response.scan_page().entries_size(), 1);
+  EXPECT_EQ(response.scan_page().entries(0).key().sort_key(), "c");
+}
+
 TEST_F(Reader, ScansAsAMapDoes) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

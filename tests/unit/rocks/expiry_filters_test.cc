@@ -25,7 +25,7 @@ class Clock final : public storage::MemoryState {
  public:
   ShardTime time;
 
-  void Commit() override {}
+  ShardTime Commit() override { return time; }
   [[nodiscard]] std::vector<Mutation> Unwritten() const override {
     if (time == written_) return {};
     return {{Mutation::Kind::kPut, storage::ShardTimeKey(), storage::EncodeShardTime(time)}};

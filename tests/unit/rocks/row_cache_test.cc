@@ -76,6 +76,21 @@ TEST_F(RowCacheTest, AWriteTakesTheRowsPlace) {
   EXPECT_EQ(RowOf(rows_, "never read"), std::nullopt);
 }
 
+// A reader takes no lock, and would see each.
+TEST_F(RowCacheTest, NoValueFromTheMiddleOfAWriteGetsIn) {
+  Offer("a", "old", &rows_);
+  std::vector<Mutation> mutations(1000, {Kind::kPut, "a", "in between"});
+  mutations.push_back({Kind::kPut, "a", "new"});
+  std::atomic<bool> is_over{false};
+  std::thread reader([&] {
+    while (!is_over) ASSERT_NE(RowOf(rows_, "a"), Row("in between"));
+  });
+  for (int write = 0; write < 300; ++write) RowCache::Writing(&rows_, mutations).SetDone();
+  is_over = true;
+  reader.join();
+  EXPECT_EQ(RowOf(rows_, "a"), Row("new"));
+}
+
 TEST_F(RowCacheTest, AWriteThatFailsLeavesNothingToBelieve) {
   Offer("a", "old", &rows_);
   const std::vector<Mutation> mutations = {{Kind::kPut, "a", "new"}};

@@ -1,0 +1,157 @@
+// A store on a disk that is slow to sync, or has no room for another file.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdlib>
+#include <functional>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include <rocksdb/file_system.h>
+
+#include "rocks/rocks_store.h"
+#include "tests/unit/rocks/scratch_dir.h"
+
+namespace ringfort::rocks {
+namespace {
+
+class TroubledDisk final : public rocksdb::FileSystemWrapper {
+ public:
+  TroubledDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+
+  /// Who holds it keeps syncs of the manifest from ending.
+  std::mutex manifest;
+  std::atomic<int> manifest_syncs{0};
+  /// Each new table counts it down. The one that finds 1 cannot be made.
+  std::atomic<int> tables_until_failure{0};
+
+  [[nodiscard]] const char* Name() const override { return "TroubledDisk"; }
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* context) override {
+    if (path.ends_with(".sst") && tables_until_failure-- == 1) {
+      return rocksdb::IOStatus::NoSpace("no inode is free");
+    }
+    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, context);
+    if (status.ok() && path.find("/MANIFEST-") != std::string::npos) {
+      *file = std::make_unique<Manifest>(std::move(*file), this);
+    }
+    return status;
+  }
+
+ private:
+  class Manifest final : public rocksdb::FSWritableFileOwnerWrapper {
+   public:
+    Manifest(std::unique_ptr<rocksdb::FSWritableFile> file, TroubledDisk* disk)
+        : FSWritableFileOwnerWrapper(std::move(file)), disk_(disk) {}
+    rocksdb::IOStatus Sync(const rocksdb::IOOptions& options,
+                           rocksdb::IODebugContext* context) override {
+      ++disk_->manifest_syncs;
+      const std::lock_guard wait(disk_->manifest);
+      return target()->Sync(options, context);
+    }
+
+   private:
+    TroubledDisk* const disk_;
+  };
+};
+
+class DiskTrouble : public testing::Test {
+ protected:
+  using Name = storage::ShardStore::Name;
+  static constexpr Name kServed{ShardId(1), storage::Generation(1)};
+  static constexpr Name kOther{ShardId(2), storage::Generation(1)};
+  static constexpr Name kNew{ShardId(3), storage::Generation(1)};
+
+  void Open(WriteFailureHooks hooks = {}) {
+    served_.reset();
+    store_.reset();
+    Options options = scratch_.options();
+    options.file_system = disk_;
+    options.write_failures = std::move(hooks);
+    store_ = RocksStore::Open(options).value();
+    ASSERT_TRUE(store_->Create({kServed, kOther}).ok());
+    served_ = store_->Open(kServed).value();
+  }
+  /// Too large to wait outside of RocksDB.
+  static storage::Mutation Large() { return {.key = "large", .value = std::string(3000, 'v')}; }
+  static bool Await(const std::function<bool()>& holds, std::chrono::milliseconds patience) {
+    const auto end = std::chrono::steady_clock::now() + patience;
+    while (!holds() && std::chrono::steady_clock::now() < end) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    return holds();
+  }
+
+  /// While `change` waits for the disk, what a loop does with another replica ends.
+  void ExpectNoLoopWaitsFor(const std::function<Status()>& change) {
+    ASSERT_TRUE(served_->Apply({{.key = "small", .value = "1"}}, At(1), false).ok());
+    std::unique_lock slow_disk(disk_->manifest);
+    const int syncs = disk_->manifest_syncs;
+    auto changed = std::async(std::launch::async, change);
+    EXPECT_TRUE(Await([&] { return disk_->manifest_syncs > syncs; }, kPatience));
+    auto loop = std::async(std::launch::async, [this] {
+      EXPECT_EQ(served_->Apply({Large()}, At(2), false).code(), Code::kOverloaded);
+      EXPECT_EQ(served_->Range({}, storage::ReadDepth::kMemory).status().code(),
+                Code::kUnavailable);
+      EXPECT_TRUE(served_->Apply({{.key = "small", .value = "2"}}, At(2), false).ok());
+      EXPECT_EQ(served_->Get("small", storage::ReadDepth::kMemory).value(), "2");
+    });
+    EXPECT_EQ(loop.wait_for(kPatience), std::future_status::ready);
+    slow_disk.unlock();
+    EXPECT_TRUE(changed.get().ok());
+    loop.get();
+    EXPECT_TRUE(served_->Apply({Large()}, At(3), false).ok());
+  }
+
+  static constexpr std::chrono::seconds kPatience{10};
+  const ScratchDir scratch_;
+  const std::shared_ptr<TroubledDisk> disk_ = std::make_shared<TroubledDisk>();
+  std::unique_ptr<RocksStore> store_;
+  std::shared_ptr<storage::ShardData> served_;
+};
+
+TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsDropped) {
+  Open();
+  ExpectNoLoopWaitsFor([this] { return store_->Drop(kOther); });
+}
+
+TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMade) {
+  Open();
+  ExpectNoLoopWaitsFor([this] { return store_->Create({kNew}); });
+}
+
+// [log.last-batch]: RocksDB would resume once there is room, and for that flush every memtable.
+TEST_F(DiskTrouble, NothingIsFlushedUnaskedAfterAFlushFoundNoRoom) {
+  Open();
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  auto other = store_->Open(kOther).value();
+  ASSERT_TRUE(other->Apply({Large()}, At(1), true).ok());
+  disk_->tables_until_failure = 1;
+  EXPECT_FALSE(other->Flush().ok());
+  other.reset();
+  EXPECT_FALSE(Await([this] { return disk_->tables_until_failure < 0; }, std::chrono::seconds(1)));
+  Open();
+  EXPECT_EQ(served_->applied(), storage::Applied());
+  EXPECT_EQ(served_->Get("large", storage::ReadDepth::kDisk).value(), std::nullopt);
+}
+
+TEST_F(DiskTrouble, ATableThatCannotBeMadeWaitsForRoom) {
+  std::atomic<int> lines{0};
+  Open({.on_failed = [](const Status&) { std::abort(); },
+        .on_closed_while_full = [] { std::abort(); },
+        .on_waiting = [&lines](const std::string&) { ++lines; }});
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  disk_->tables_until_failure = 1;
+  EXPECT_TRUE(served_->Flush().ok());
+  EXPECT_EQ(served_->flushed_applied().value(), At(1));
+  EXPECT_EQ(lines, 1);
+}
+
+}  // namespace
+}  // namespace ringfort::rocks
