@@ -87,9 +87,7 @@ void MemoryLogStore::SyncWritten() {
 bool MemoryLogStore::NeedsSync(const Batch& batch) const {
   if (!options_.relaxed) return true;
   return std::any_of(batch.works.begin(), batch.works.end(), [](const Work& work) {
-    return std::any_of(work.updates.begin(), work.updates.end(), [](const auto& update) {
-      return update.hard_state.has_value() || update.base.has_value();
-    });
+    return std::ranges::any_of(work.updates, &storage::LogUpdate::IsAlwaysSynced);
   });
 }
 

@@ -1,6 +1,7 @@
 // The door to the replicated log on disk: one log for all shards of a node.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -20,7 +21,7 @@ using Generation = StrongNumber<struct GenerationTag, std::uint64_t>;
 /// [log.atomic-update].
 struct LogUpdate {
   ShardId shard;
-  /// The new term and vote, if they changed. Always synced, whatever the durability.
+  /// The new term and vote, if they changed.
   std::optional<raft::HardState> hard_state;
   /// Begins the shard's log anew on this base and drops every entry it had: creation, or a
   /// snapshot.
@@ -30,6 +31,12 @@ struct LogUpdate {
   /// Consecutive entries. The first may be at or below the last one stored: the stored suffix from
   /// there on is then replaced (Raft's conflict rule). Never leaves a gap.
   std::vector<raft::Entry> entries;
+
+  /// Also with relaxed durability [log.relaxed].
+  [[nodiscard]] bool IsAlwaysSynced() const {
+    return hard_state || base ||
+           std::ranges::count(entries, raft::EntryKind::kMembers, &raft::Entry::kind) > 0;
+  }
 };
 
 /// What the log knows of a shard when it has been opened.
@@ -67,7 +74,7 @@ class LogStore {
 
   /// Queues the updates for the next group commit and returns at once. `done` is called on the
   /// writer's thread, in the order of the calls, when they are synced (or written, where the store
-  /// was opened with relaxed durability and no update has a hard state or a base). After an error,
+  /// was opened with relaxed durability and no update IsAlwaysSynced). After an error,
   /// every later call fails too: nobody knows what the disk kept.
   virtual void Append(std::vector<LogUpdate> updates, AppendDone done) = 0;
 

@@ -201,6 +201,10 @@ Status Directory::Exchange(const std::string& from, const std::string& to) {
   return Rename(from, to);  // There is nothing at `to`, or no such call.
 }
 
+bool Directory::MayHave(const std::string& name) const {
+  return ::faccessat(fd_, name.c_str(), F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
+}
+
 Status Directory::Remove(const std::string& name) {
   if (::unlinkat(fd_, name.c_str(), 0) == 0) return Status::Ok();
   return IoError("remove", PathOf(name), errno);

@@ -84,6 +84,8 @@ class Directory {
   /// Keeps other processes out until this object dies; an error when one is in.
   Status Lock();
   [[nodiscard]] Result<std::vector<std::string>> List() const;
+  /// False only where it is sure that there is no such file.
+  [[nodiscard]] bool MayHave(const std::string& name) const;
   [[nodiscard]] std::uint64_t free_bytes() const { return disk_.FreeBytes(fd_); }
   /// Each lasts only after Sync.
   Status Rename(const std::string& from, const std::string& to);

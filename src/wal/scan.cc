@@ -79,6 +79,11 @@ Result<ScanResult> Scan::Run() {
     if (Status status = WalkBatches(); !status.ok()) return status;
   }
   if (!damaged()) JudgeEnd();
+  if (!damaged() && result_.next_batch > 1 &&
+      result_.next_batch == result_.segments.front().first_batch) {
+    // [log.states-kept]
+    Damage(0, "it holds no batch, and the segments before it are missing");
+  }
   return std::move(result_);
 }
 

@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint64_t kFillChunkBytes = 1 << 20;
 /// How often to look whether the last reader of a retired segment has let go of it.
 constexpr std::chrono::milliseconds kReaderPoll{5};
-/// How long after a failure a file is made ahead again.
+/// How long after a failure a file is made ahead, or retired, again.
 constexpr std::chrono::seconds kFillPause{1};
 
 std::uint64_t SpareNumber(std::string_view name) {
@@ -64,10 +64,11 @@ Result<File> SegmentPool::Take(std::uint64_t bytes_min) {
   File taken;
   {
     std::unique_lock lock(mutex_);
+    if (!retire_failure_.ok()) return retire_failure_;
     if (bytes_min > segment_bytes_ || spares_.empty()) {
       wanted_bytes_ = std::max(bytes_min, segment_bytes_);
       fill_failure_ = Status::Ok();
-      retire_failure_ = Status::Ok();
+      retire_again_ = {};
       wake_helper_.notify_one();
       wake_taker_.wait(lock, [this] { return wanted_bytes_ == 0; });
       if (!fill_failure_.ok()) return fill_failure_;
@@ -94,12 +95,13 @@ bool SegmentPool::MayFill() const {
 void SegmentPool::Run() {
   std::unique_lock lock(mutex_);
   while (!stopping_) {
-    const bool retirable = !retired_.empty() && retired_.front().readers.expired();
-    if (retirable && retire_failure_.ok()) {
+    const bool retires = !retired_.empty() && retire_failure_.ok();
+    if (retires && retired_.front().readers.expired() &&
+        std::chrono::steady_clock::now() >= retire_again_) {
       RetireOne(lock);
     } else if (wanted_bytes_ != 0 || (spares_.empty() && MayFill())) {
       FillOne(lock);
-    } else if (!retired_.empty() && retire_failure_.ok()) {
+    } else if (retires) {
       wake_helper_.wait_for(lock, kReaderPoll);
     } else if (spares_.empty()) {
       wake_helper_.wait_until(lock, fill_again_);
@@ -147,9 +149,14 @@ void SegmentPool::RetireOne(std::unique_lock<std::mutex>& lock) {
   const std::string name = NextSpareName();
   lock.unlock();
   const bool has_room = directory_->free_bytes() >= kSparesMax * segment_bytes_;
-  const bool keep =
-      retired.bytes == segment_bytes_ && spares < (has_room ? kSparesMax : kSparesWhenFullMax);
-  Status status = keep ? directory_->Rename(retired.name, name) : directory_->Remove(retired.name);
+  // What somebody else has removed is done with.
+  const bool is_there = directory_->MayHave(retired.name);
+  const bool keep = is_there && retired.bytes == segment_bytes_ &&
+                    spares < (has_room ? kSparesMax : kSparesWhenFullMax);
+  Status status;
+  if (is_there)
+    status = keep ? directory_->Rename(retired.name, name) : directory_->Remove(retired.name);
+  const bool waits_for_room = status.code() == Code::kDiskFull;
   // One at a time: a log never shows a gap because a later file's removal lasted and an earlier's
   // not.
   if (status.ok()) status = directory_->Sync();
@@ -161,7 +168,8 @@ void SegmentPool::RetireOne(std::unique_lock<std::mutex>& lock) {
   lock.lock();
   if (!status.ok()) {
     // It stays the next to go: a later segment must not leave before it.
-    retire_failure_ = std::move(status);
+    retire_again_ = std::chrono::steady_clock::now() + kFillPause;
+    if (!waits_for_room) retire_failure_ = std::move(status);
     return;
   }
   retired_.pop_front();

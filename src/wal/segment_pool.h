@@ -35,7 +35,7 @@ class SegmentPool {
 
   /// A file that is filled, allocated and synced, still under its name as a spare, of
   /// `segment_bytes` or, where `bytes_min` is more, of that. Waits for one where none is ready. An
-  /// error is the last word: it was tried again for this call.
+  /// error is the last word: it was tried again for this call, or a file could not be retired.
   Result<File> Take(std::uint64_t bytes_min);
 
   /// Takes over the file of a segment that the log does not need, once no reader holds it. Files
@@ -70,11 +70,14 @@ class SegmentPool {
   std::uint64_t next_spare_ = 1;
   /// How large a file Take waits for; 0 when it does not wait.
   std::uint64_t wanted_bytes_ = 0;
-  /// Why the last try to make a file failed, and the last one to retire one: a disk too full for a
-  /// new file must still give old ones back. The next Take that waits forgets both.
+  /// Why the last try to make a file failed. The next Take that waits forgets it.
   Status fill_failure_;
   /// When a file is made ahead again after a failure.
   std::chrono::steady_clock::time_point fill_again_;
+  /// A file that found no room for its new name is tried again then.
+  std::chrono::steady_clock::time_point retire_again_;
+  /// Any other failure to retire one is final, as a failed sync is: else the disk would fill up
+  /// unseen.
   Status retire_failure_;
   bool stopping_ = false;
   std::thread helper_;

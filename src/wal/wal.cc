@@ -158,7 +158,7 @@ void Wal::Append(std::vector<storage::LogUpdate> updates, storage::AppendDone do
   work.sync = options_.durability == Durability::kSynced;
   for (const storage::LogUpdate& update : updates) {
     work.body_bytes += BodyBytes(update);
-    work.sync = work.sync || update.base || update.hard_state;
+    work.sync = work.sync || update.IsAlwaysSynced();
   }
   work.updates = std::move(updates);
   work.done = std::move(done);
@@ -437,9 +437,10 @@ void Wal::ApplyBatch(std::uint64_t batch_offset) {
 }
 
 /// Gives up the oldest segments that no shard needs. Only when everything that makes them needless
-/// is synced: after a crash, nothing may be missed that was in them.
+/// is synced: after a crash, nothing may be missed that was in them. A segment without a batch, as
+/// a crash may leave it, does not hold the shards' states yet [log.states-kept].
 void Wal::RetireSegments() {
-  if (!tail_.all_synced()) return;
+  if (!tail_.all_synced() || tail_.at_segment_start()) return;
   const std::uint64_t current = tail_.segment()->header.sequence;
   const std::uint64_t needed = std::min(state_.oldest_needed().value_or(current), current);
   while (segments_.begin()->first < needed) {

@@ -28,7 +28,7 @@ namespace ringfort::wal {
 
 enum class Durability : std::uint8_t {
   kSynced,  ///< Every append is synced before it is acknowledged.
-  /// Appends that have only entries are acknowledged once they are written [log.relaxed].
+  /// Appends that have only commands are acknowledged once they are written [log.relaxed].
   kRelaxed,
 };
 

@@ -240,6 +240,48 @@ TEST_F(RecoveryTest, MissingSegmentsAreDamage) {
   EXPECT_EQ(LastOf(Open()->TakeRecovery()), LogIndex(80));
 }
 
+/// [log.states-kept]: a crash came after a segment was begun, and before its first batch. No entry
+/// is needed any more.
+class EmptyLastSegment : public RecoveryTest {
+ protected:
+  EmptyLastSegment() {
+    {
+      const std::unique_ptr<Wal> wal = Open(false);
+      Append(*wal, 1, 1);
+      wal->TruncatePrefix(kRecovered, LogIndex(1), Term(1), {});
+      EXPECT_TRUE(wal->Sync().ok());
+    }
+    const std::uint64_t batches = Open()->batches_at_open();
+    image_ = LoadImage(dir_);
+    SegmentHeader header = DecodeSegmentHeader(image_.at(SegmentName(1))).value();
+    header.sequence = 2;
+    header.first_batch = batches + 1;
+    (image_[SegmentName(2)] = EncodeSegmentHeader(header)).resize(header.segment_bytes);
+    StoreImage(image_, dir_);
+  }
+
+  Image image_;
+};
+
+// The run: a sync gives the first segment up, the next start finds a log without shards, and drops
+// all data, since the log names none.
+TEST_F(EmptyLastSegment, KeepsTheOneThatKnowsTheShards) {
+  const std::unique_ptr<Wal> wal = Open();
+  const std::size_t bytes = wal->usage().bytes;
+  ASSERT_TRUE(wal->Sync().ok());
+  EXPECT_EQ(wal->usage().bytes, bytes);
+  Append(*wal, 2, 2);
+  EXPECT_LT(wal->usage().bytes, bytes) << "now the second knows them";
+}
+
+TEST_F(EmptyLastSegment, AloneIsDamage) {
+  image_.erase(SegmentName(1));
+  StoreImage(image_, dir_);
+  const Status error = OpenError();
+  EXPECT_EQ(error.code(), Code::kCorruption);
+  EXPECT_THAT(error.message(), HasSubstr("the segments before it are missing"));
+}
+
 TEST_F(RecoveryTest, AMissingSideFileIsDamage) {
   Write(1);
   Image image = LoadImage(dir_);

@@ -253,6 +253,50 @@ TEST_F(WalTest, RelaxedSkipsTheSyncOfEntriesOnly) {
   EXPECT_EQ(AppendAndWait(*wal_, {vote}).code(), Code::kIoError);
 }
 
+// [log.relaxed]: or a power cut takes a majority back to members that are none any more.
+TEST_F(WalTest, RelaxedSyncsAChangeOfMembers) {
+  Open(Durability::kRelaxed);
+  disk_.sync_error = EIO;
+  storage::LogUpdate change = OneEntry(kShard, 1, 1, 10);
+  change.entries[0].kind = raft::EntryKind::kMembers;
+  EXPECT_EQ(AppendAndWait(*wal_, {change}).code(), Code::kIoError);
+}
+
+/// Writes and cuts the log, so that its segments are given up one after the other.
+class WalRetirement : public WalTest {
+ protected:
+  Status Round() {
+    for (int i = 0; i < 25; ++i) {
+      if (Status status = Append(++last_); !status.ok()) return status;
+    }
+    wal_->TruncatePrefix(kShard, LogIndex(last_), Term(1), {});
+    return wal_->Sync();
+  }
+
+  std::uint64_t last_ = 0;
+};
+
+// The run: nobody hears of it, no segment is given up any more, and the disk fills up.
+TEST_F(WalRetirement, OneThatFailsEndsTheLog) {
+  // A file that is left from before, and that cannot be removed.
+  std::filesystem::create_directories(dir_ + "/" + std::string(kSparePrefix) + "7");
+  Options options = SmallLog(dir_, &disk_);
+  Result<std::unique_ptr<Wal>> wal = Wal::Open(options);
+  Status status = wal.status();
+  if (wal.ok()) wal_ = *std::move(wal);
+  for (int round = 0; round < 30 && status.ok(); ++round) status = Round();
+  EXPECT_EQ(status.code(), Code::kIoError);
+  EXPECT_THAT(status.message(), HasSubstr("cannot remove " + dir_));
+}
+
+TEST_F(WalRetirement, GoesOnWhereSomebodyHasRemovedTheFile) {
+  Open();
+  std::filesystem::remove(dir_ + "/" + SegmentName(1));
+  for (int round = 0; round < 30; ++round) ASSERT_TRUE(Round().ok());
+  wal_.reset();
+  EXPECT_FALSE(std::filesystem::exists(dir_ + "/" + SegmentName(2)));
+}
+
 // The power may fail seconds after a polite stop.
 TEST_F(WalTest, ClosingSyncsRelaxedWritesToo) {
   Open(Durability::kRelaxed);
