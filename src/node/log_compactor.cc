@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <set>
 #include <utility>
 
 namespace ringfort::node {
@@ -68,16 +69,14 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   if (Status status = log_->Sync(); !status.ok()) return status;
   const storage::LogStore::Usage usage = log_->usage();
   const bool full = usage.bytes > options_.log_bytes_max;
+  if (full) {
+    if (Status status = WriteAgainWithoutReplica(usage.oldest, shards); !status.ok()) return status;
+  }
   std::size_t flushes = 0;
   std::map<ShardId, int> before = std::exchange(pressed_, {});
   for (const Kept& kept : shards) {
     const bool pressed = full && std::find(usage.oldest.begin(), usage.oldest.end(), kept.shard) !=
                                      usage.oldest.end();
-    if (kept.data == nullptr) {
-      if (!pressed) continue;
-      if (Status status = WriteAgain(kept.shard); !status.ok()) return status;
-      continue;
-    }
     if (pressed) {
       int& rounds = pressed_[kept.shard] = before[kept.shard];
       if (rounds % kRoundsPerFlush != 0) {
@@ -109,6 +108,16 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
         replica->CompactLog(index, pressed);
       }
     });
+  }
+  return Status::Ok();
+}
+
+Status LogCompactor::WriteAgainWithoutReplica(const std::vector<ShardId>& oldest,
+                                              const Shards& shards) {
+  std::set<ShardId> left(oldest.begin(), oldest.end());
+  for (const Kept& kept : shards) left.erase(kept.shard);
+  for (const ShardId shard : left) {
+    if (Status status = WriteAgain(shard); !status.ok()) return status;
   }
   return Status::Ok();
 }

@@ -36,7 +36,6 @@ class LogCompactor {
 
   struct Kept {
     ShardId shard;
-    /// Null, as the loop: a void replica's, whose log stays as it is.
     std::shared_ptr<storage::ShardData> data;
     ShardLoop* loop;
   };
@@ -56,6 +55,8 @@ class LogCompactor {
   bool IsRoundDue(std::size_t bytes);
   /// On the pool.
   Status FlushAndCompact(const Shards& shards);
+  /// Nobody cuts the log of a copy that is void or quarantined.
+  Status WriteAgainWithoutReplica(const std::vector<ShardId>& oldest, const Shards& shards);
   /// What a flush did not free.
   Status WriteAgain(ShardId shard);
 

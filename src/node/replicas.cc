@@ -160,10 +160,9 @@ void Replicas::Collect(std::function<void(LogCompactor::Shards)> then) {
         });
         return shards;
       },
-      [this, then = std::move(then)](std::vector<Shards> found) {
+      [then = std::move(then)](std::vector<Shards> found) {
         Shards all;
         for (Shards& shards : found) std::ranges::move(shards, std::back_inserter(all));
-        for (const ShardId shard : voids_.shards()) all.push_back({shard, nullptr, nullptr});
         then(std::move(all));
       });
 }
@@ -263,25 +262,21 @@ void Replicas::OnRemoved(const std::shared_ptr<replica::Replica>& replica, const
   NoteBuried(shard, replica->self());
   services_->log_line("shard " + std::to_string(shard.value()) + ": its replica " +
                       std::to_string(replica->self().value()) + " is destroyed here: " + why);
-  BeginChange(shard);
-  services_->pool->Post([this, shard, self = replica->self(), replica] {
-    const Status status = Bury(shard, self);
-    OnControl([this, shard, replica, status] {
-      EndChange(shard);
-      if (!status.ok()) return services_->on_fatal(status);
-      unused_.DropLater({shard, replica->generation()}, replica->data());
-    });
+  Bury(shard, replica->self(), [this, shard, replica] {
+    unused_.DropLater({shard, replica->generation()}, replica->data());
   });
 }
 
-// On the pool. What remains in the log says that this id was here and does not come back.
-Status Replicas::Bury(ShardId shard, ReplicaId self) {
+// What remains in the log says that this id was here and does not come back. Not by the pool: the
+// record of a successor, whose making may have begun already, would overtake it.
+void Replicas::Bury(ShardId shard, ReplicaId self, std::function<void()> then) {
   storage::LogUpdate update;
   update.shard = shard;
   update.hard_state = raft::HardState{Term(), ReplicaId(), false, self};
   update.base = raft::LogBase{};
-  services_->log->Append({update}, [](const Status&) {});
-  return services_->log->Sync();
+  services_->log->Append({update}, [this, then = std::move(then)](const Status& status) {
+    OnControl([this, then, status] { status.ok() ? then() : services_->on_fatal(status); });
+  });
 }
 
 // Where many copies are damaged, their old data are kept: they may be whole after all, or the last
@@ -368,14 +363,10 @@ void Replicas::DropVoid(ShardId shard, std::function<void()> then) {
   const VoidReplica* left = voids_.Find(shard);
   if (left == nullptr) return then();
   BeginChange(shard);
-  services_->pool->Post([this, shard, self = left->copy.member.id, then = std::move(then)] {
-    const Status status = Bury(shard, self);
-    OnControl([this, shard, status, then] {
-      EndChange(shard);
-      if (!status.ok()) return services_->on_fatal(status);
-      DropLater(voids_.Take(shard));
-      then();
-    });
+  Bury(shard, left->copy.member.id, [this, shard, then = std::move(then)] {
+    EndChange(shard);
+    DropLater(voids_.Take(shard));
+    then();
   });
 }
 

@@ -115,7 +115,8 @@ class Replicas {
   void GiveUpSeed(const replica::Seed& seed);
   void OnRemoved(const std::shared_ptr<replica::Replica>& replica, const std::string& why);
   void NoteBuried(ShardId shard, ReplicaId id);
-  Status Bury(ShardId shard, ReplicaId self);
+  /// `then` once the log has synced it.
+  void Bury(ShardId shard, ReplicaId self, std::function<void()> then);
   void DropRepaired(storage::ShardStore::Name name, std::weak_ptr<storage::ShardData> readers);
   void OnOtherEpoch(ShardId shard, NodeId from, std::uint64_t theirs, std::uint64_t own);
   void KeepVoid(const replica::Replica& replica);

@@ -154,6 +154,15 @@ TEST_F(LogCompactorTest, WhatAFlushDoesNotFreeIsWrittenAgain) {
   EXPECT_THAT(Flushes(), ElementsAre(0, 2)) << "another flush a second later";
 }
 
+// The run: one copy is quarantined at the start. Its entries keep the oldest segment, so no other
+// can go either, and the disk fills up.
+TEST_F(LogCompactorTest, WhatNoReplicaHoldsIsWrittenAgainAtOnce) {
+  log_.usage_now = {1001, {ShardId(0), ShardId(7)}};
+  Start(1);
+  loop_.Pass(0s);
+  EXPECT_THAT(log_.rewritten, ElementsAre(ShardId(7)));
+}
+
 // A log full of what nobody can apply must not be written over and over.
 TEST_F(LogCompactorTest, NoMoreThanHalfALogIsWrittenAgainUntilThereIsRoom) {
   log_.usage_now = {1001, {ShardId(0)}};

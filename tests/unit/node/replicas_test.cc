@@ -312,6 +312,34 @@ TEST_F(Replicas, ABurialNeverOvertakesWhatIsMadeAfterIt) {
   EXPECT_EQ(Hosted(), kNew);
 }
 
+// The same, where the older one learns of its end while its successor is being made.
+TEST_F(Replicas, NorWhatWasBegunBeforeIt) {
+  const auto step = [&] { return process_->loop.RunTask() || process_->pool.RunNewest(); };
+  const auto run = [&] {
+    while (step()) {
+    }
+  };
+  for (int steps = 0; steps < 40; ++steps) {
+    EmptyLog();
+    identity_.stored.set_replicas_made(false);
+    Start(/*in_order=*/false);
+    run();
+    LetAsk();
+    HearFrom(2, NoMember(Own()));
+    for (const proto::PeerMessage& message : WholeSnapshot({.to = kNew})) {
+      run();
+      Hear(message);
+    }
+    for (int i = 0; i < steps; ++i) step();
+    Hear(NoMember(Own(), /*witness=*/true), 3);
+    run();
+    const std::uint32_t hosted = Hosted();
+    Restart();
+    EXPECT_EQ(Hosted(), hosted) << "after " << steps << " steps";
+    Crash();
+  }
+}
+
 /// Every read goes to the disk.
 class SlowReads : public Replicas {
  protected:
