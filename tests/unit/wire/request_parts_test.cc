@@ -54,6 +54,19 @@ TEST(RequestParts, ManyMoreDoNot) {
   EXPECT_FALSE(HasFewParts(fields));
 }
 
+// The parser passes over a field that it does not know, whatever its bytes are, and goes on.
+TEST(RequestParts, AnUnknownFieldHidesNothingBehindIt) {
+  const std::string many = GetOf(10'000, "").SerializeAsString();
+  // No field; an end before the end; groups that begin without end.
+  for (const std::string& content :
+       {std::string("\x0f"), std::string("\0\x0f", 2), std::string(101, '\x0b')}) {
+    const std::string unknown = "\xa2\x06" + (static_cast<char>(content.size()) + content) +
+                                "\xa3\x06\xa4\x06";  // And a group.
+    ASSERT_TRUE(proto::Request().ParseFromString(unknown + many));
+    EXPECT_FALSE(HasFewParts(unknown + many));
+  }
+}
+
 // Bytes cut or changed: what passes and can be parsed has no more than the limit and some.
 TEST(RequestParts, NothingThatParsesIntoManyPartsPasses) {
   Random random(1);
