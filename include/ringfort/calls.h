@@ -254,7 +254,8 @@ struct BatchResult {
   /// What its increments led to, in their order.
   std::vector<std::int64_t> counters = {};
   /// With Batch::ReturnPrevious: what each change found, in their order; none where there was no
-  /// entry, and for ranges. Empty: the batch had to be sent again, and nobody knows it any more.
+  /// entry, and for ranges. Empty: the batch had to be sent again, or the node had no room for the
+  /// answer, and nobody knows it any more.
   std::vector<std::optional<Found>> previous = {};
 };
 

@@ -85,8 +85,8 @@ void Channel::FailLater(Completion done, Status why) {
   loop_->Post([done = std::move(done), why = std::move(why)] { done(why); });
 }
 
-void Channel::Cancel(std::uint64_t call) {
-  calls_.Take(call);
+bool Channel::Cancel(std::uint64_t call) {
+  return calls_.Take(call).has_value();
 }
 
 // In the words of the handshake, which finds the same where the node was expected before.

@@ -65,7 +65,8 @@ class Channel final : public Connection::Handler, public std::enable_shared_from
   /// cancelled. Returns the call's number, 0 when the call has failed already.
   std::uint64_t Call(const proto::Request& request, Completion done);
   /// Forgets the call: its completion is not called any more. Whether a write happened stays open.
-  void Cancel(std::uint64_t call);
+  /// False: too late, it has ended; its completion was called, or is about to be.
+  bool Cancel(std::uint64_t call);
   /// Fails all calls with `why`, and every later one with kCancelled.
   void Close(const Status& why);
 

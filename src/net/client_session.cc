@@ -407,10 +407,18 @@ void ClientSession::SendLittle(std::uint64_t client_request_id, const proto::Res
   const Sent sent =
       connection_->SendReserved(wire::FrameType::kResponse, client_request_id, response);
   if (sent == Sent::kQueued || sent == Sent::kClosed) return;
+  if (response.written().previous_size() > 0) {
+    // As to a write that is sent again.
+    proto::Response little;
+    little.mutable_written()->set_version(response.written().version());
+    *little.mutable_written()->mutable_counters() = response.written().counters();
+    return SendLittle(client_request_id, little);
+  }
   Count(&shared_->counters.requests_overloaded);
+  const bool is_of_a_read = response.has_got() || response.has_scan_page();
   Status overloaded(Code::kOverloaded,
                     "answers that were not read yet fill the memory; ask for less at once",
-                    response.has_meta() ? Effect::kUnknown : Effect::kNotApplied);
+                    is_of_a_read ? Effect::kNotApplied : Effect::kUnknown);
   Refuse(client_request_id, overloaded.set_retry_after(kOverloadedWait));
 }
 

@@ -173,12 +173,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// HOST:PORT of the other side; "an unknown address" when it was gone at once.
   [[nodiscard]] const std::string& remote() const { return remote_; }
   [[nodiscard]] EventLoop* loop() const { return loop_; }
-  /// How many bytes were ever sent into this connection, and how many of them the socket may have
-  /// taken: what lies behind has certainly not left. Thread-safe.
+  /// How many bytes were ever sent into this connection. Thread-safe.
   [[nodiscard]] std::uint64_t appended_bytes() const;
+  /// How many of them the socket may have taken, or takes though the connection is closed: what
+  /// lies behind has certainly not left. On the loop.
+  [[nodiscard]] std::uint64_t taken_bytes() const;
   /// How many bytes were read. On the loop.
   [[nodiscard]] std::uint64_t received_bytes() const { return frames_.received_bytes(); }
-  [[nodiscard]] std::uint64_t taken_bytes() const;
   /// How many bytes the socket has yet to take. Thread-safe.
   [[nodiscard]] std::uint64_t waiting_bytes() const;
 

@@ -186,7 +186,8 @@ std::uint64_t Connection::appended_bytes() const {
 
 std::uint64_t Connection::taken_bytes() const {
   const std::lock_guard lock(mutex_);
-  return outbox_.taken_bytes();
+  // All that waits leaves before the goodbye.
+  return life_ == Life::kLingering ? outbox_.appended_bytes() : outbox_.taken_bytes();
 }
 
 std::uint64_t Connection::waiting_bytes() const {

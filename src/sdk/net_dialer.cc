@@ -47,8 +47,7 @@ class NetDialer::Link {
     if (!given_up || !given_up->forwarded) return false;
     // Without a number it has failed already, and its completion is on the way.
     if (given_up->net_call == 0) return false;
-    channel_->Cancel(given_up->net_call);
-    --expected_;
+    if (channel_->Cancel(given_up->net_call)) --expected_;
     return true;
   }
 

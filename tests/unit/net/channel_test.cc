@@ -214,6 +214,42 @@ TEST_F(ChannelTest, BehindAServerThatDoesNotReadOnlyWhatTheSocketTookIsUnknown) 
   }
 }
 
+// The run: the client says goodbye to a node that has sent rubbish, and before that all that waits.
+TEST_F(ChannelTest, WhatLeavesBeforeAGoodbyeIsUnknown) {
+  Channel* channel = Make();
+  RunOn(&loop_, [&] {
+    channel->Call({}, [&](const Answer& /*first*/) {
+      channel->Call({}, [this](Answer second) { answers_.Put(std::move(second)); });
+    });
+  });
+  const auto server = Accept();
+  const std::uint64_t id = ReadRequest(server.get()).first;
+  std::string bytes;
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(wire::AppendFrame(&bytes, FrameType::kResponse, id, proto::Response()));
+  }
+  bytes.back() ^= 1;
+  server->Write(bytes);
+  EXPECT_EQ(NextError().effect(), Effect::kUnknown);
+  ReadRequest(server.get());
+}
+
+TEST_F(ChannelTest, ACallThatFailsWithOthersCannotBeCancelledByThem) {
+  Channel* channel = Make();
+  std::uint64_t calls[2] = {};
+  RunOn(&loop_, [&] {
+    for (const int i : {0, 1}) {
+      calls[i] = channel->Call({}, [&, i](Answer answer) {
+        EXPECT_FALSE(channel->Cancel(calls[1 - i]));
+        answers_.Put(std::move(answer));
+      });
+    }
+  });
+  Accept();  // And closed.
+  EXPECT_FALSE(NextError().ok());
+  EXPECT_FALSE(NextError().ok());
+}
+
 TEST_F(ChannelTest, AGoodbyeIsPassedOn) {
   Channel* channel = Make();
   Call(channel, 1);

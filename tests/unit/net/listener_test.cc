@@ -565,6 +565,30 @@ TEST_F(ListenerTest, AClientThatReadsGetsWhatThereIsRoomForAndIsNeverClosed) {
   EXPECT_EQ(listener_->counters().closed_slow_reader, 0U);
 }
 
+// The run: a write was applied, its answer finds no room, and the client hears "not applied".
+TEST_F(ListenerTest, WithoutRoomForItsAnswerNoWriteIsCalledNotApplied) {
+  ListenerOptions options;
+  options.outbox_bytes_max = 100'000;
+  Open(options);
+  const auto client = Client();
+  proto::Response answers[3];
+  answers[0].mutable_got()->add_entries()->set_value(std::string(15'000'000, 'v'));
+  answers[1].mutable_written()->set_version(7);
+  answers[1].mutable_written()->add_previous()->set_value(std::string(2000, 'v'));
+  for (int i = 0; i < 2000; ++i) answers[2].mutable_written()->add_counters(i);
+  for (std::uint64_t id = 0; id < 3; ++id) {
+    client->WriteFrame(FrameType::kRequest, id, RequestOfShard(1));
+    const IncomingRequest held = *requests_.held.Next();
+    held.responder->Send(held.request_id, answers[id]);
+  }
+  ASSERT_TRUE(Reaches(listener_->counters().requests_overloaded, 1));
+  EXPECT_TRUE(AnswerTo(0, client.get()).has_got());
+  const proto::Response without_previous = AnswerTo(1, client.get());
+  EXPECT_EQ(without_previous.written().version(), 7U);
+  EXPECT_EQ(without_previous.written().previous_size(), 0);
+  EXPECT_EQ(wire::DecodeStatus(AnswerTo(2, client.get()).error()).effect(), Effect::kUnknown);
+}
+
 TEST_F(ListenerTest, AFrameThatIsNotFinishedIsGivenUp) {
   ListenerOptions options;
   options.stuck_max = std::chrono::milliseconds(400);
