@@ -268,7 +268,9 @@ void Engine::PauseAfterRound(Call* call) {
   // was full.
   const bool last_round = call->one_round && call->unanswered_attempts == 0;
   if (last_round && call->refusal.code() != Code::kOverloaded) {
-    return Fail(call, call->trouble());
+    // A hedge may find that all were asked before it began.
+    const Status& why = call->trouble();
+    return Fail(call, why.ok() ? Status(Code::kUnavailable, "no node is left to ask") : why);
   }
   if (routing_.has_map()) RefreshMap();
   Pause(call, tuning_.no_primary);

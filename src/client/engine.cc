@@ -94,9 +94,12 @@ void Engine::WatchStop(Call* call) {
 void Engine::OnStop(std::uint64_t number) {
   const auto found = stoppable_.find(number);
   if (found == stoppable_.end()) return;
-  Call* call = found->second;
+  Cancel(found->second, "its caller stopped the call");
+}
+
+void Engine::Cancel(Call* call, std::string why) {
   Node* asked = call->charged > 0 ? call->asked : nullptr;
-  Fail(call, {Code::kCancelled, "its caller stopped the call"});
+  Fail(call, {Code::kCancelled, std::move(why)});
   if (asked != nullptr) ServeWaiting(asked);
 }
 

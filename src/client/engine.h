@@ -99,6 +99,8 @@ class Engine : private Sessions::Host {
   void Fail(Call* call, Status why);
   /// Takes back the try that is under way, if there is one.
   void GiveTryUp(Call* call);
+  /// Fails it, and gives its room at the node to those who wait there.
+  void Cancel(Call* call, std::string why);
   void OnSessionReady(Call* write) override { Ask(write); }
   void OnSessionRefused(Call* write, const Status& why) override { Fail(write, why); }
   void StartOwn(std::unique_ptr<Call> call) override { Start(std::move(call)); }

@@ -99,8 +99,12 @@ void Frontend::StartHandedOver() {
     const std::lock_guard lock(mutex_);
     starting_.swap(handed_over_);
   }
-  for (std::unique_ptr<Call>& call : starting_) engine_.Start(std::move(call));
-  starting_.clear();
+  StartAll(&starting_);
+}
+
+void Frontend::StartAll(Calls* calls) {
+  for (std::unique_ptr<Call>& call : *calls) engine_.Start(std::move(call));
+  calls->clear();
 }
 
 void Frontend::RefuseFromNowOn(const std::string& why) {
@@ -337,7 +341,7 @@ void Frontend::OnMultiGetAnswer(const std::shared_ptr<MultiGetState>& state,
     Calls halves;
     halves.push_back(MakeMultiGetCall(state, {places.begin(), middle}));
     halves.push_back(MakeMultiGetCall(state, {middle, places.end()}));
-    return HandOver(halves);
+    return StartAll(&halves);
   }
   if (answer.ok() && answer.value().got().entries_size() != static_cast<int>(places.size())) {
     answer = WrongAnswer("a get of many keys");

@@ -143,6 +143,8 @@ class Frontend {
     state->calls_left = calls.size();
     HandOver(calls);
   }
+  /// On the loop. Also after TakeNoMore: they are parts of calls that were taken before.
+  void StartAll(Calls* calls);
   void RefuseFromNowOn(const std::string& why);
   void StartHandedOver();
 

@@ -123,7 +123,7 @@ void Frontend::OnManyWritesAnswer(const std::shared_ptr<ManyWrites>& state,
     Calls calls;
     for (const std::uint32_t place : places) calls.push_back(MakeManyWritesCall(state, {place}));
     state->calls_left += calls.size() - 1;
-    return HandOver(calls);
+    return StartAll(&calls);
   }
   for (const std::uint32_t place : places) state->results[place] = answer;
   if (--state->calls_left > 0) return;

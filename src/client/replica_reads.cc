@@ -81,7 +81,7 @@ void Engine::DropHedge(Call* call) {
   Call* const hedge = std::exchange(call->hedge, nullptr);
   if (hedge == nullptr) return;
   hedge->done = [](const Result<proto::Response>& /*nobody's*/) {};
-  Fail(hedge, {Code::kCancelled, "another replica answered first"});
+  Cancel(hedge, "another replica answered first");
 }
 
 }  // namespace ringfort::client

@@ -49,7 +49,10 @@ void Sessions::Finish(Call* write) {
 }
 
 void Sessions::Expired(Call* write) {
-  const std::shared_ptr<Session> session = std::exchange(write->session, nullptr);
+  Forget(std::exchange(write->session, nullptr));
+}
+
+void Sessions::Forget(const std::shared_ptr<Session>& session) {
   Shard& shard = Of(session->shard);
   if (shard.session != session) return;
   shard.session = nullptr;
@@ -131,9 +134,7 @@ void Sessions::Keep(const std::shared_ptr<Session>& session) {
       session->used = std::max(session->used, sent);
       return;
     }
-    Shard& shard = Of(session->shard);
-    const bool expired = answer.status().code() == Code::kSessionExpired;
-    if (expired && shard.session == session) shard.session = nullptr;
+    if (answer.status().code() == Code::kSessionExpired) Forget(session);
   };
   host_.StartOwn(std::move(call));
 }

@@ -71,6 +71,8 @@ class Sessions {
   };
 
   Shard& Of(ShardId shard) { return shards_[shard]; }
+  /// Its shard does not know it any more. Writes that wait get another.
+  void Forget(const std::shared_ptr<Session>& session);
   void Open(ShardId shard);
   void OnOpened(ShardId shard, const Result<proto::Response>& answer);
   void AdmitWaiting(Shard& shard);

@@ -201,7 +201,9 @@ TEST_F(FrontendTest, ManyLargeValuesAreFetchedInSmallerLots) {
   };
   std::vector<Key> keys;
   for (int i = 0; i < 600; ++i) keys.emplace_back(KeyIn(0), std::to_string(i));
-  const auto results = Wait(MultiGet(keys));
+  const auto asked = MultiGet(keys);
+  frontend_->TakeNoMore();  // The halves are no new calls.
+  const auto results = Wait(asked);
   ASSERT_EQ(results.size(), 600u);
   for (const Result<Found>& result : results) EXPECT_EQ(result.status().code(), Code::kNotFound);
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "ringfort/limits.h"
 #include "tests/unit/client/client_fixture.h"
 
 namespace ringfort::client {
@@ -68,6 +69,54 @@ TEST_F(ReplicaReadsTest, HedgesStayWithinTheirBudgetWhereEverythingIsSlow) {
   engine_.SetReads({.hedge = true});
   ReadAny(1000);
   EXPECT_LE(cluster_.arrivals.size(), 1000U + 1000 / 20 + 10);
+}
+
+class HedgesTest : public ReplicaReadsTest {
+ protected:
+  /// The client knows how quick each node is, and has hedges to spend.
+  void SetUp() override {
+    ReplicaReadsTest::SetUp();
+    engine_.SetReads({.hedge = true});
+    ReadAny(200);
+    cluster_.arrivals.clear();
+  }
+  [[nodiscard]] std::size_t Gets() const {
+    return cluster_.CountArrivals([](const auto& arrival) { return arrival.request.has_get(); });
+  }
+};
+
+// The run: the hedge has nobody to ask and no error to tell, and the client's process aborts.
+TEST_F(HedgesTest, OneThatFindsAllReplicasAskedEndsQuietly) {
+  cluster_.answer = [this](std::uint32_t /*node*/, const proto::Request& /*request*/) {
+    std::optional<proto::Response> refusal;
+    if (Gets() < 3) {
+      refusal = FakeCluster::Error(Code::kNotPrimary, "too old", Effect::kNotApplied);
+    }
+    return refusal;
+  };
+  cluster_.service_time = [this](std::uint32_t /*node*/, const proto::Request& /*request*/) {
+    return Gets() < 3 ? Duration(0) : Duration(30ms);
+  };
+  const auto get = Get(KeyIn(0), {.consistency = Consistency::kAnyReplica});
+  EXPECT_EQ(Wait(get).status().code(), Code::kNotFound);
+  EXPECT_EQ(Gets(), 3U);
+}
+
+// The run: nothing is in flight at that node any more, so no answer ever lets the put go.
+TEST_F(HedgesTest, OneThatIsDroppedMakesRoomForWhoWaitsBehindIt) {
+  std::vector<std::string> led_by;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    cluster_.SetPrimary(node, node);
+    ASSERT_TRUE(Wait(Put(led_by.emplace_back(KeyIn(node)), "v")).ok());
+  }
+  cluster_.arrivals.clear();
+  cluster_.service_time = [this](std::uint32_t /*node*/, const proto::Request& /*request*/) {
+    return cluster_.arrivals.size() == 1 ? Duration(40ms) : Duration(100ms);
+  };
+  const auto get = Get(KeyIn(0), {.consistency = Consistency::kAnyReplica});
+  ASSERT_TRUE(loop_.RunUntil([this] { return cluster_.arrivals.size() == 2; }));
+  const std::string& key = led_by[cluster_.arrivals[1].node - 1];
+  EXPECT_TRUE(Wait(Put(key, std::string(limits::kValueMax, 'v'))).ok());
 }
 
 }  // namespace

@@ -261,6 +261,24 @@ TEST_F(SessionsTest, AnIdleSessionThatExpiredAnywayIsForgotten) {
   EXPECT_TRUE(cluster_.arrivals.front().request.has_open_session());
 }
 
+TEST_F(SessionsTest, WhoWaitsForANumberOfThatSessionGetsAnother) {
+  ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+  cluster_.ExpireSessions(0);
+  loop_.RunFor(tuning_.keep_session_after - 1s);
+  // The oldest has no answer, so the window stays full. The others end at their deadlines.
+  cluster_.fate = [](std::uint32_t /*node*/, const proto::Request& request) {
+    const bool is_lost = request.has_write() && request.write().operations(0).value() == "lost";
+    return is_lost ? Fate::kLoseRequest : Fate::kServe;
+  };
+  Put(KeyIn(0), "lost", {.timeout = 10min});
+  for (std::size_t i = 1; i < limits::kUnfinishedWritesMax; ++i) {
+    Put(KeyIn(0), "lost", {.timeout = 100ms});
+  }
+  const auto waits = Put(KeyIn(0), "w", {.timeout = 5min});
+  loop_.RunFor(5min);
+  EXPECT_TRUE(Wait(waits).ok());
+}
+
 TEST_F(SessionsTest, WithoutASessionAWriteFailsAtItsOwnDeadlineAndHasNotHappened) {
   cluster_.SetPrimaries(0);
   const MonotonicTime start = loop_.Now();
