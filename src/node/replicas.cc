@@ -262,9 +262,10 @@ void Replicas::OnRemoved(const std::shared_ptr<replica::Replica>& replica, const
   NoteBuried(shard, replica->self());
   services_->log_line("shard " + std::to_string(shard.value()) + ": its replica " +
                       std::to_string(replica->self().value()) + " is destroyed here: " + why);
-  Bury(shard, replica->self(), [this, shard, replica] {
-    unused_.DropLater({shard, replica->generation()}, replica->data());
-  });
+  // It holds neither the replica nor its data: they are not to end on the log's thread.
+  Bury(shard, replica->self(),
+       [this, name = storage::ShardStore::Name{shard, replica->generation()},
+        readers = std::weak_ptr(replica->data())] { unused_.DropLater(name, readers); });
 }
 
 // What remains in the log says that this id was here and does not come back. Not by the pool: the

@@ -1,6 +1,7 @@
 // Data that are no replica's any more: dropped once nobody reads them.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -32,6 +33,8 @@ class UnusedData {
   env::Loop* const control_;
   env::Executor* const pool_;
   const std::function<void(const Status&)> on_fatal_;
+  /// One task at a time: on a full disk it waits, and the pool has other work.
+  std::atomic<bool> dropping_{false};
   bool stopped_ = false;
   std::vector<std::pair<storage::ShardStore::Name, std::weak_ptr<storage::ShardData>>> waiting_;
 };

@@ -20,15 +20,14 @@ std::string DamageMarks::PathOf(const std::string& family) const {
 }
 
 // Where the mark cannot be written, the next process finds the damage again.
-void DamageMarks::OnCompactionCompleted(rocksdb::DB* /*db*/,
-                                        const rocksdb::CompactionJobInfo& info) {
-  if (!info.status.IsCorruption()) return;
+void DamageMarks::OnCompacted(const std::string& family, const rocksdb::Status& status) {
+  if (!status.IsCorruption()) return;
   {
     const std::lock_guard lock(mutex_);
-    if (!met_.emplace(info.cf_name, info.status.ToString()).second) return;
+    if (!met_.emplace(family, status.ToString()).second) return;
     any_met_ = true;
   }
-  Add(info.cf_name, info.status.ToString());
+  Add(family, status.ToString());
 }
 
 bool DamageMarks::Add(const std::string& family, const std::string& why) const {

@@ -20,7 +20,11 @@ class DamageMarks : public rocksdb::EventListener {
   explicit DamageMarks(std::string dir) : dir_(std::move(dir)) {}
 
   /// Called by RocksDB.
-  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
+  void OnCompactionCompleted(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& info) override {
+    OnCompacted(info.cf_name, info.status);
+  }
+  /// Marks the column family where the compaction has met damage.
+  void OnCompacted(const std::string& family, const rocksdb::Status& status);
 
   /// Marks the column family. False: the mark may not last.
   bool Add(const std::string& family, const std::string& why) const;

@@ -47,6 +47,10 @@ constexpr std::chrono::milliseconds kCompactionLookPause{50};
 constexpr std::chrono::microseconds kFlushLookPauseMin{100};
 constexpr std::chrono::microseconds kFlushLookPauseMax{2000};
 
+Status Busy() {
+  return {Code::kOverloaded, "a flush or a scan is about to begin (try again soon)"};
+}
+
 bool IsRange(const Mutation& mutation) {
   return mutation.kind == Mutation::Kind::kDeleteRange;
 }
@@ -96,11 +100,12 @@ Result<Applied> RocksShard::ReadApplied(ShardPlace place, rocksdb::ReadTier tier
 void RocksShard::Attach(storage::MemoryState* state) {
   const std::lock_guard lock(applying_);
   WriteLast(/*may_wait=*/true).IgnoreError();  // The store has the error, and the node stops.
+  const std::lock_guard guard(state_mutex_);
   state_ = state;
 }
 
 void RocksShard::Detach(storage::MemoryState* state) {
-  const std::lock_guard lock(applying_);
+  const std::lock_guard lock(state_mutex_);
   if (state_ != state || state_ == nullptr) return;
   left_behind_ = state_->Unwritten();
   state_ = nullptr;
@@ -111,6 +116,10 @@ bool RocksShard::IsFlushing() const {
   return place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kNumImmutableMemTable,
                                    &flushing) &&
          flushing > 0;
+}
+
+std::unique_lock<std::mutex> RocksShard::Lock(std::mutex* mutex, bool may_wait) {
+  return may_wait ? std::unique_lock(*mutex) : std::unique_lock(*mutex, std::try_to_lock);
 }
 
 Result<WriteGate::Pass> RocksShard::PassGate(bool may_wait) const {
@@ -244,11 +253,14 @@ void RocksShard::CountUnflushed(std::int64_t bytes) const {
 Status RocksShard::WriteLast(bool may_wait) {
   if (Status health = place_.errors->health(); !health.ok()) return health;
   if (Status drained = Drain(may_wait); !drained.ok()) return drained;
+  std::unique_lock lock(state_mutex_);
   std::vector<Mutation> last = state_ == nullptr ? left_behind_ : state_->Unwritten();
+  lock.unlock();  // A state that is detached meanwhile leaves the same behind.
   const Applied now = applied();
   if (last.empty() && now == written_) return {};
   last.push_back({Mutation::Kind::kPut, storage::AppliedKey(), storage::EncodeApplied(now)});
   if (Status status = Write(last, may_wait); !status.ok()) return status;
+  lock.lock();
   if (state_ != nullptr) state_->MarkWritten();
   left_behind_.clear();
   written_ = now;
@@ -286,16 +298,14 @@ void RocksShard::TryFlush() {
 }
 
 Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied, bool may_wait) {
-  std::unique_lock lock(applying_, std::defer_lock);
-  if (may_wait) {
-    lock.lock();
-  } else if (!lock.try_lock()) {
-    return {Code::kOverloaded, "a flush is about to begin (try again soon)"};
-  }
+  const std::unique_lock lock = Lock(&applying_, may_wait);
+  if (!lock) return Busy();
   RF_CHECK(applied >= applied_) << "the applied mark of " << place_.family->GetName()
                                 << " would go back to " << applied.index;
   if (Status health = place_.errors->health(); !health.ok()) return health;
   if (Status room = MakeRoom(may_wait); !room.ok()) return room;
+  std::unique_lock changing = Lock(&state_mutex_, may_wait);
+  if (!changing) return Busy();
   if (!mutations.empty()) {
     if (Status status = Store(mutations, may_wait); !status.ok()) return status;
   }
@@ -304,6 +314,7 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
     applied_ = applied;
   }
   if (state_ != nullptr) time_ = state_->Commit();
+  changing.unlock();
   // Where that is not possible now, the next Apply tries it again.
   if (place_.flushes->IsDue(this)) BeginFlush(/*may_wait=*/false).IgnoreError();
   return {};
@@ -369,6 +380,8 @@ Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush() {
     place_.db->GetProperty(place_.family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0",
                            &tables);
     if (std::strtoul(tables.c_str(), nullptr, 10) < kLevel0TablesMax) return lock;
+    // Damaged data are not compacted, and nothing waits for it.
+    if (place_.db->GetOptions(place_.family).disable_auto_compactions) return lock;
     lock.unlock();
     std::this_thread::sleep_for(kCompactionLookPause);
   }

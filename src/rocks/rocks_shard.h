@@ -92,14 +92,18 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
   void TryFlush() override;
 
-  // With applying_.
-
-  /// Of what RocksDB has. Lets go of `until_viewed`, if that holds a lock, before it reads.
+  /// Holds nothing where it would have to wait and may not.
+  static std::unique_lock<std::mutex> Lock(std::mutex* mutex, bool may_wait);
+  /// Of what RocksDB has, with state_mutex_. Lets go of `until_viewed`, if that holds a lock,
+  /// before it reads.
   [[nodiscard]] Result<storage::RangePage> ReadPage(
       const storage::RangeQuery& query, storage::ReadDepth depth,
       std::unique_lock<std::mutex> until_viewed) const;
   /// For a call that joins RocksDB's queue of writers. kOverloaded: not without waiting.
   [[nodiscard]] Result<WriteGate::Pass> PassGate(bool may_wait) const;
+
+  // With applying_.
+
   Status MakeRoom(bool may_wait);
   [[nodiscard]] rocksdb::WriteBatch BatchOf(const std::vector<storage::Mutation>& mutations) const;
   /// Deletes the entries of the range one by one; false: they are many, or not all in memory.
@@ -122,13 +126,16 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   const ShardPlace place_;
   mutable RowCache rows_;
   mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
-  /// Held while something is written to the column family, and while a range takes its view.
+  /// Held while something is written to the column family. Locked before the two others.
   mutable std::mutex applying_;
-  storage::MemoryState* state_ = nullptr;  // Guarded by applying_.
+  storage::Applied written_;  // Guarded by applying_.
+  /// Held while data and state change together, and while a range takes its view of both. Not while
+  /// a flush is waited for.
+  mutable std::mutex state_mutex_;
+  storage::MemoryState* state_ = nullptr;  // Guarded by state_mutex_.
   /// What a state that was detached had not written.
-  std::vector<storage::Mutation> left_behind_;  // Guarded by applying_.
-  ShardTime time_;                              // Guarded by applying_.
-  storage::Applied written_;                    // Guarded by applying_.
+  std::vector<storage::Mutation> left_behind_;  // Guarded by state_mutex_.
+  ShardTime time_;                              // Guarded by state_mutex_.
   mutable std::mutex mutex_;
   /// Changed with both mutexes, read with either.
   storage::Applied applied_;

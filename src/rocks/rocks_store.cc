@@ -19,12 +19,12 @@ std::vector<storage::ShardStore::Name> RocksStore::List() const {
 }
 
 rocksdb::Status RocksStore::ChangeFamilies(const std::function<rocksdb::Status()>& change) {
-  budgets_.writes->WaitForRoom();  // Here, where nobody waits behind it.
   const WriteGate::Closed closed(&gate_);
   return change();
 }
 
 Status RocksStore::Create(const std::vector<Name>& names) {
+  budgets_.writes->WaitForRoom();
   const std::lock_guard lock(mutex_);
   std::vector<Name> missing;
   std::vector<std::string> family_names;
@@ -132,7 +132,10 @@ bool RocksStore::CompactAllFiles(rocksdb::ColumnFamilyHandle* family) {
   options.compression = budgets_.column_family.compression_per_level.back();
   options.output_file_size_limit = budgets_.column_family.target_file_size_base;
   const auto compact = [&](const std::vector<std::string>& files, int to_level) {
-    return !reclaims_no_more_ && db_->CompactFiles(options, family, files, to_level).ok();
+    if (reclaims_no_more_) return false;
+    const rocksdb::Status compacted = db_->CompactFiles(options, family, files, to_level);
+    marks_->OnCompacted(family->GetName(), compacted);  // Of these RocksDB tells no listener.
+    return compacted.ok();
   };
   int base_level = tables.levels.back().level;
   for (auto level = tables.levels.rbegin(); level->level > 0; ++level) {
@@ -147,6 +150,7 @@ bool RocksStore::CompactAllFiles(rocksdb::ColumnFamilyHandle* family) {
 }
 
 Status RocksStore::Drop(Name name) {
+  budgets_.writes->WaitForRoom();
   std::unique_lock lock(mutex_);
   reclaim_over_.wait(lock, [&] { return reclaimed_ != name; });
   const auto found = families_.find(name);
@@ -177,6 +181,7 @@ Status RocksStore::MarkDamaged(Name name, const Status& damage) {
     return {Code::kNotFound,
             "there is no " + FamilyName(name) + " in " + options_.dir + " (nothing to mark)"};
   }
+  found->second.damage = damage;
   // The files are to stay as they are: a compaction would meet the damage, and stop the node.
   const rocksdb::Status kept =
       db_->SetOptions(found->second.handle, {{"disable_auto_compactions", "true"}});

@@ -96,7 +96,7 @@ class RocksStore : public storage::ShardStore {
     /// Since it was opened first: it knows what memory holds, also while nobody has it open.
     std::unique_ptr<RocksShard> shard = nullptr;
     std::weak_ptr<RocksShard> open = {};
-    /// As it was found when the store was opened.
+    /// As it was found when the store was opened, or marked since.
     Status damage = {};
   };
 
@@ -111,7 +111,9 @@ class RocksStore : public storage::ShardStore {
   Status Adopt(Name name, const rocksdb::ExportImportFilesMetaData& tables);
   /// So many bytes imports may fill: what is free, less the reserve.
   [[nodiscard]] std::uint64_t BytesForImports() const;
-  /// Makes, imports or drops column families by `change`, which nobody on a loop waits for.
+  /// Makes, imports or drops column families by `change`, which nobody on a loop waits for. The
+  /// caller has waited for room before it took any lock: inside, all who write or list would wait
+  /// with it.
   rocksdb::Status ChangeFamilies(const std::function<rocksdb::Status()>& change);
   void FlushBeforeClose();
   /// Returns how many of its entries have expired.

@@ -130,14 +130,25 @@ Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeV
 
 Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) const {
   const bool may_wait = depth == ReadDepth::kDisk;
-  std::unique_lock lock(applying_, std::defer_lock);
-  if (may_wait) {
-    lock.lock();
-    if (Status drained = Drain(may_wait); !drained.ok()) return drained;
-  } else if (!lock.try_lock() || recent_.size() > kDrainOnLoopMax || !Drain(may_wait).ok()) {
-    return Status(Code::kUnavailable, "recent writes have to be sorted first (read in the pool)");
+  const auto has_recent = [this] {
+    const std::lock_guard lock(mutex_);
+    return recent_.size() > 0;
+  };
+  // Not behind applying_ where nothing is to be written: an export holds that while it flushes.
+  if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && !has_recent()) {
+    return ReadPage(query, depth, std::move(view));
   }
-  return ReadPage(query, depth, std::move(lock));
+  std::unique_lock draining = Lock(&applying_, may_wait);
+  if (draining && (may_wait || recent_.size() <= kDrainOnLoopMax)) {
+    const Status drained = Drain(may_wait);
+    if (!drained.ok() && may_wait) return drained;
+    if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && drained.ok()) {
+      draining.unlock();
+      return ReadPage(query, depth, std::move(view));
+    }
+  }
+  return Status(Code::kUnavailable,
+                "writes have to be finished or sorted first (read in the pool)");
 }
 
 Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,

@@ -74,6 +74,7 @@ Status RocksStore::CheckNotThere(Name name) const {
 Status RocksStore::Adopt(Name name, const rocksdb::ExportImportFilesMetaData& tables) {
   if (Status ours = health(); !ours.ok()) return ours;
   if (Status free = CheckNotThere(name); !free.ok()) return free;
+  budgets_.writes->WaitForRoom();
   // Without the lock: it takes a sync for each table. Two who make one name get one map: RocksDB
   // refuses the second.
   rocksdb::ImportColumnFamilyOptions import;

@@ -126,6 +126,18 @@ TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMade) {
   ExpectNoLoopWaitsFor([this] { return store_->Create({kNew}); });
 }
 
+TEST_F(DiskTrouble, NeitherAScanNorTheEndOfAReplicaWaitsForAnExport) {
+  Open();
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  auto held = std::static_pointer_cast<RocksShard>(served_)->HoldForFlush().value();
+  auto others = std::async(std::launch::async, [this] {
+    EXPECT_FALSE(served_->Range({}, storage::ReadDepth::kDisk).value().entries.empty());
+    served_->Detach(nullptr);
+  });
+  EXPECT_EQ(others.wait_for(kPatience), std::future_status::ready);
+  held.unlock();
+}
+
 // [log.last-batch]: RocksDB would resume once there is room, and for that flush every memtable.
 TEST_F(DiskTrouble, NothingIsFlushedUnaskedAfterAFlushFoundNoRoom) {
   Open();

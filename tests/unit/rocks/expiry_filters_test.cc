@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <thread>
@@ -99,6 +101,30 @@ TEST_F(ExpiredEntries, OfAMapThatNobodyWritesToAreDroppedOnceTheyAreMany) {
   EXPECT_EQ(store_->expired_entries(), 0U);
   EXPECT_FALSE(IsStored("ending-1"));
   EXPECT_TRUE(IsStored("forever-1"));
+}
+
+class ManyExpiredEntries : public ExpiredEntries {
+ protected:
+  ManyExpiredEntries() {
+    for (int i = 0; i < 1500; ++i) Put("ending-" + std::to_string(i), ShardTime(5'000'000));
+    clock_.time = ShardTime(10'000'000);
+    EXPECT_TRUE(data_->Flush().ok());
+  }
+};
+
+TEST_F(ManyExpiredEntries, StayInFilesThatAreMarkedAsDamaged) {
+  ASSERT_TRUE(store_->MarkDamaged(kEnding, {Code::kCorruption, "a bad block"}).ok());
+  store_->ReclaimExpired();
+  EXPECT_TRUE(IsStored("ending-1"));
+}
+
+// Else a block that nobody reads is met again and again, and never repaired.
+TEST_F(ManyExpiredEntries, WhoseMergeMeetsDamageHaveItMarked) {
+  const std::string table = std::ranges::max(scratch_.data_files());
+  FlipByte(table, std::filesystem::file_size(table) / 2);
+  store_->ReclaimExpired();
+  EXPECT_EQ(data_->damage().code(), Code::kCorruption);
+  EXPECT_TRUE(store_->health().ok());
 }
 
 // [log.last-batch]: else the replay after a crash would apply an increment once more.

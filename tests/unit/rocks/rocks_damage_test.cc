@@ -256,6 +256,18 @@ TEST_F(RocksDamage,
 }
 
 // Whoever found the damage by a read: the process that runs compacts the files no more, either.
+// The run: the export waits for a compaction that never comes, on the one thread for all snapshots.
+TEST_F(RocksDamage, AnExportOfMarkedDataEnds) {
+  Open();
+  data_ = store_->Open(kDamaged).value();
+  ASSERT_TRUE(store_->MarkDamaged(kDamaged, Status(Code::kCorruption, "a bad block")).ok());
+  for (std::uint64_t index = 2; index < 25; ++index) {
+    ASSERT_TRUE(data_->Apply({{.key = Key(0), .value = Value(0)}}, At(index), true).ok());
+    ASSERT_TRUE(data_->Flush().ok());
+  }
+  EXPECT_TRUE(store_->Export(kDamaged).ok());
+}
+
 TEST_F(RocksDamage, AMarkKeepsTheFilesAsTheyAre) {
   FlipByte(file(), std::filesystem::file_size(file()) / 2);
   Open();
