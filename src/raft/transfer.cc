@@ -30,8 +30,10 @@ Status Raft::TransferTo(MonotonicTime now, ReplicaId target) {
 void Raft::ContinueTransfer(MonotonicTime now) {
   if (!leading_.transfer) return;
   Leading::Transfer& transfer = *leading_.transfer;
-  const Progress* progress = FindProgress(transfer.target);
+  Progress* const progress = FindProgress(transfer.target);
   if (now >= transfer.until || progress == nullptr || !progress->connected) {
+    // It may be frozen or cut off, with all entries: it is no successor until it answers again.
+    if (progress != nullptr && progress->KeepsUp()) progress->ProbeBehindInflights();
     leading_.transfer.reset();  // Goes on leading, without the lease.
     return;
   }

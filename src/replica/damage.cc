@@ -60,7 +60,7 @@ void Replica::ContinueRepair(MonotonicTime now) {
     return;
   }
   // Without its turn nothing is asked for: what was begun before, nobody goes on with.
-  const bool gets_on = repair_slot_ != nullptr && (import_ != nullptr || !receiver_->idle());
+  const bool gets_on = repair_slot_ != nullptr && (import_ != nullptr || IsReceiving());
   if (gets_on) repair_slot_at_ = now;
   if (repair_slot_ == nullptr && now >= repair_slot_at_ + kPatience) {
     repair_slot_ = host_->TakeRepairSlot();
@@ -85,7 +85,7 @@ bool Replica::IsReadElsewhere(const Status& status) {
 }
 
 std::string Replica::RepairWaitsFor() const {
-  if (import_ != nullptr || !receiver_->idle()) return "";
+  if (import_ != nullptr || IsReceiving()) return "";
   if (raft_.role() == raft::Role::kPrimary) return "a whole copy that has caught up, to lead";
   if (no_room_for_repair_) return "room on its disk";
   if (repair_slot_ == nullptr) return "its turn: a node repairs one copy at a time";

@@ -298,7 +298,7 @@ void Replica::FillCopy(proto::ShardCopy* copy, MonotonicTime now) const {
 bool Replica::IsQuiesced() const {
   return raft_.IsQuiesced() && damage_.empty() && writes_.empty() && reads_.size() == 0 &&
          after_sync_.empty() && stale_replicas_.empty() && !applying_in_pool_ && senders_.empty() &&
-         receiver_->idle();
+         !IsReceiving();
 }
 
 }  // namespace ringfort::replica

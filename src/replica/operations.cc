@@ -227,13 +227,14 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
                                                             Batch* batch) const {
   batch->Index();
   if (batch->IsInDeletedRange(raw_key)) return std::optional<std::string>();
+  if (batch->depth == storage::ReadDepth::kMemory && batch->read_bytes > kReadOnLoopMax) {
+    return Status(Code::kUnavailable, "the values are too large to be read on a loop");
+  }
   if (const auto own = batch->last_of.find(raw_key); own != batch->last_of.end()) {
     const storage::Mutation& mutation = batch->mutations[own->second];
     if (mutation.kind == storage::Mutation::Kind::kDelete) return std::optional<std::string>();
+    batch->read_bytes += mutation.value_bytes();
     return std::optional(mutation.WholeValue());
-  }
-  if (batch->depth == storage::ReadDepth::kMemory && batch->read_bytes > kReadOnLoopMax) {
-    return Status(Code::kUnavailable, "the values are too large to be read on a loop");
   }
   auto stored = data_->Get(raw_key, batch->depth);
   if (stored.ok() && stored->has_value()) batch->read_bytes += (*stored)->size();
@@ -243,11 +244,17 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
 Result<LogIndex> StateMachine::VersionOf(const std::string& raw_key, Batch* batch) const {
   batch->Index();
   if (batch->IsInDeletedRange(raw_key)) return LogIndex();
-  const bool is_stored = !batch->last_of.contains(raw_key);
   const auto version_now = [this](const Batch::Known& known) {
     return HasExpired(known.expires_at) ? LogIndex() : known.version;
   };
-  if (const auto known = batch->known.find(raw_key); is_stored && known != batch->known.end()) {
+  if (const auto own = batch->last_of.find(raw_key); own != batch->last_of.end()) {
+    const storage::Mutation& mutation = batch->mutations[own->second];
+    if (mutation.kind == storage::Mutation::Kind::kDelete) return LogIndex();
+    // Its first part says both: the rest is not copied.
+    const storage::Value staged = storage::DecodeValue(mutation.value).value();
+    return version_now({staged.version, staged.expires_at});
+  }
+  if (const auto known = batch->known.find(raw_key); known != batch->known.end()) {
     return version_now(known->second);
   }
   const auto raw = RawValueOf(raw_key, batch);
@@ -258,7 +265,7 @@ Result<LogIndex> StateMachine::VersionOf(const std::string& raw_key, Batch* batc
     if (!value.ok()) return value.status();
     known = {value->version, value->expires_at};
   }
-  if (is_stored) batch->known.emplace(raw_key, known);
+  batch->known.emplace(raw_key, known);
   return version_now(known);
 }
 

@@ -262,6 +262,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void OpenImported(const raft::LogBase& base, storage::Generation generation);
   struct Import;
   void InstallImport();
+  /// A snapshot is on its way here. One that has stopped has no receiver, and is still asked.
+  [[nodiscard]] bool IsReceiving() const { return receiver_ != nullptr && !receiver_->idle(); }
   [[nodiscard]] bool CanInstall(const Import& import) const;
   void Install(const Import& import, std::vector<raft::Entry> kept);
   void DropImport(const Status& status);

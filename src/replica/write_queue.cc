@@ -70,6 +70,13 @@ void WriteQueue::Expire(MonotonicTime now) {
     NoteEnd(&write, now);
     std::exchange(write.reply, nullptr)(TooLateResponse(Effect::kUnknown));
   }
+  // They wait for a transfer.
+  const auto is_late = [now](const Request& write) { return now >= write.deadline; };
+  if (std::ranges::none_of(unproposed_, is_late)) return;
+  std::vector<Request> late;
+  for (Request& write : TakeUnproposed())
+    (is_late(write) ? late : unproposed_).push_back(std::move(write));
+  for (const Request& write : late) Refuse(write, TooLateResponse(Effect::kNotApplied));
 }
 
 void WriteQueue::FailProposed(const proto::Response& why) {

@@ -60,7 +60,7 @@ class WriteQueue {
   /// The write of that entry, to be answered. None: nobody waits for it here.
   [[nodiscard]] std::optional<PendingWrite> TakeApplied(LogIndex index, MonotonicTime now);
 
-  /// Answers proposed writes whose deadline has passed [node.deadline].
+  /// Answers writes whose deadline has passed [node.deadline].
   void Expire(MonotonicTime now);
   void FailProposed(const proto::Response& why);
 

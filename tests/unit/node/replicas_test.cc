@@ -449,6 +449,17 @@ TEST_F(Replicas, OneWhoseLogLostSomethingIsQuarantinedAndReplaced) {
   EXPECT_TRUE(fatal_.ok()) << fatal_.ToString();
 }
 
+// The run: somebody watches a rolling restart, and a polite stop ends by SIGSEGV.
+TEST_F(Replicas, OneThatHasStoppedStillSaysHowItIs) {
+  Start();
+  Crash();
+  ASSERT_TRUE(shards_.Drop({ShardId(0), storage::Generation(1)}).ok());  // One is damaged, too.
+  Start();
+  process_->node->Stop([] {});
+  process_->loop.RunTasks();
+  EXPECT_THAT(OwnStatus().replicas(), SizeIs(kShards));
+}
+
 TEST_F(Replicas, NothingIsMadeOnceTheNodeStops) {
   Start();
   LetAsk();

@@ -55,6 +55,27 @@ TEST_F(DamagedPrimary, HandsItsRoleOverAndSendsTheReaderThere) {
   EXPECT_FALSE(world_.replica().IsQuiesced());
 }
 
+// The run: node 2 is frozen with all entries. Each transfer to it ends and begins anew within one
+// tick, so no write is ever proposed, nor answered.
+TEST_F(DamagedPrimary, TurnsToAnotherWhenItsSuccessorIsSilent) {
+  world_.Acknowledge(3);
+  world_.Ask(GetRequest("a"));
+  world_.Settle();
+  ASSERT_EQ(world_.replica().raft().transferring_to(), LoneReplica::MemberOn(2));
+  const auto put = world_.Ask(WriteRequest(session_, 2, {Put("b", "1")}), 100ms);
+  const auto pass = [this](int ticks) {
+    for (int tick = 0; tick < ticks; ++tick) {
+      world_.Acknowledge(3);
+      world_.Pass(20ms);
+    }
+  };
+  pass(10);
+  EXPECT_EQ(put->code(), Code::kDeadlineExceeded) << "[node.deadline]";
+  EXPECT_EQ(put->effect(), Effect::kNotApplied);
+  pass(30);
+  EXPECT_EQ(world_.replica().raft().transferring_to(), LoneReplica::MemberOn(3));
+}
+
 TEST_F(DamagedPrimary, SaysSoWhereNobodyElseCanLead) {
   world_.replica().OnNodeDown(NodeId(2), world_.Now());
   world_.replica().OnNodeDown(NodeId(3), world_.Now());

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <ctime>
 #include <memory>
 #include <optional>
 #include <string>
@@ -109,6 +110,23 @@ TEST_F(EntriesThatEnd, AreNotAllTouchedAtOnceWhereTheyAreLarge) {
                               At(9 * kSecondUs, Write({7, ++sequence_}, {touch}))));
   }
   EXPECT_EQ(machine_.machine().Apply(entries, /*may_wait=*/true)->size(), 2U);
+}
+
+// The run: a touch of 7 MiB, and 4,096 conditions on that key, copy 28 GiB on a loop.
+TEST_F(EntriesThatEnd, OneThatWasJustTouchedIsNotCopiedAgainAndAgainOnALoop) {
+  const auto behind_a_touch = [this](const std::vector<proto::Operation>& operations) {
+    Do(kSecondUs, Put("a", std::string(std::size_t{7} << 20, 'v')));
+    std::vector<raft::Entry> entries;
+    for (const auto& write : {{Touch("a", 9)}, operations}) {
+      entries.push_back(
+          EntryOf(machine_.next() + entries.size(), At(kSecondUs, Write({7, ++sequence_}, write))));
+    }
+    return machine_.machine().Apply(entries, /*may_wait=*/false).status().code();
+  };
+  const std::clock_t began = std::clock();
+  EXPECT_EQ(behind_a_touch({4096, Check("a", proto::Condition::IF_PRESENT)}), Code::kOk);
+  EXPECT_LT(std::clock() - began, CLOCKS_PER_SEC) << "of processor time";
+  EXPECT_EQ(behind_a_touch({Increment("a", 1)}), Code::kOverloaded) << "that one needs the value";
 }
 
 /// A primary on node 1 of three.
