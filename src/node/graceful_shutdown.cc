@@ -11,8 +11,10 @@ namespace {
 
 constexpr Duration kSayPause = std::chrono::seconds(3);
 constexpr Duration kStep = std::chrono::milliseconds(20);
-/// Who acknowledges no heartbeat for so long may have vanished without a word.
+/// Who acknowledges no heartbeat for so long, nor so many of them, may have vanished without a
+/// word.
 constexpr Duration kUnheardMax = std::chrono::seconds(1);
+constexpr int kUnheardBeats = 3;
 /// Within this time all have noticed what one node has.
 constexpr Duration kAllNoticed = std::chrono::milliseconds(200);
 
@@ -43,10 +45,12 @@ void GracefulShutdown::End() {
 std::vector<NodeId> GracefulShutdown::Stayers() const {
   const MonotonicTime now = services_.control->Now();
   std::vector<NodeId> stayers = services_.liveness->ConnectedPeers();
-  std::erase_if(stayers, [this, now](NodeId node) {
+  const Duration unheard_max =
+      std::max(kUnheardMax, kUnheardBeats * services_.liveness->interval());
+  std::erase_if(stayers, [&](NodeId node) {
     const MonotonicTime heard_at =
         std::max(listens_since_, services_.liveness->AcknowledgedAt(node));
-    return services_.liveness->IsShuttingDown(node) || now - heard_at > kUnheardMax;
+    return services_.liveness->IsShuttingDown(node) || now - heard_at > unheard_max;
   });
   return stayers;
 }

@@ -71,6 +71,8 @@ class Liveness {
   [[nodiscard]] MonotonicTime PromisedUntil(NodeId node) const;
   /// When the node last acknowledged a heartbeat; kNever: not yet. Any thread.
   [[nodiscard]] MonotonicTime AcknowledgedAt(NodeId node) const;
+  /// Between two heartbeats. Any thread.
+  [[nodiscard]] Duration interval() const { return options_.interval; }
   /// From a heartbeat to its answer, as a mean of late; zero: not yet known. Any thread.
   [[nodiscard]] Duration RoundTripTo(NodeId node) const;
   /// The room on that node's disks, as it said last. Any thread.

@@ -62,6 +62,7 @@ Result<std::unique_ptr<Server>> Server::Start(const ServerFlags& flags, Services
   auto config = flags.join.empty() ? server->OpenAsConfigured() : server->OpenToJoin();
   if (!config.ok()) return config.status();
   if (Status status = server->OpenNode(*std::move(config)); !status.ok()) return status;
+  server->has_started_ = true;
   return server;
 }
 
@@ -422,6 +423,11 @@ Server::~Server() {
 
 // All that was to be finished is; what waits for room is in the log.
 void Server::EndOnFullDisk() {
+  if (!has_started_) {
+    StopAtOnce({Code::kDiskFull,
+                "the start has failed, and the disk is full (make room there, then start the node "
+                "again)"});
+  }
   if (const Status status = log_->Sync(); !status.ok()) StopAtOnce(status);
   LOG(INFO) << "stopped. The disk is full: what is not yet in data files is taken from the log at "
                "the next start, which needs some room";

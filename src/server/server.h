@@ -128,6 +128,8 @@ class Server final : private net::RequestHandler {
   bool is_open_ = false;
   /// So it is with its pages only.
   bool has_open_pages_ = false;
+  /// Read on RocksDB's threads, too.
+  std::atomic<bool> has_started_{false};
   DescriptorBudget descriptors_;
   // In the order in which they are built; taken apart by the destructor in its own.
   std::unique_ptr<DataDir> dir_;

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;  // NOLINT: tests only
 
 class GracefulShutdownTest : public testing::Test {
  protected:
-  GracefulShutdownTest() {
+  explicit GracefulShutdownTest(LivenessOptions options = {}) : options_(options) {
     liveness_.SetPeers({NodeId(1), NodeId(2), NodeId(3)});
     for (const std::uint32_t node : {2U, 3U}) liveness_.OnConnected(Peer(node));
   }
@@ -60,12 +60,13 @@ class GracefulShutdownTest : public testing::Test {
     liveness_.OnHeartbeat(Peer(node), heartbeat);
   }
 
+  const LivenessOptions options_;
   LoneLoop world_;
   HandLoop& loop_ = world_.loop();
   ScriptedLog log_;
   replica::LivenessCells cells_;
   StoppedWallClock wall_;
-  Liveness liveness_{LivenessOptions(),
+  Liveness liveness_{options_,
                      NodeId(1),
                      BootNumber(1),
                      {&loop_,
@@ -112,6 +113,21 @@ TEST_F(GracefulShutdownTest, WaitsForWhomItIsNeededBy) {
   needed_by_[NodeId(3)] = 0;
   Pass(100ms);
   EXPECT_EQ(ended_, 1);
+}
+
+class ShutdownWithSlowHeartbeats : public GracefulShutdownTest {
+ protected:
+  ShutdownWithSlowHeartbeats() : GracefulShutdownTest({.interval = 3s}) {}
+};
+
+TEST_F(ShutdownWithSlowHeartbeats, TakesNobodyForLostBetweenTwoOfThem) {
+  Follow(3, Term(3));
+  needed_by_[NodeId(3)] = 2;
+  Leave();
+  Pass(100ms);
+  heard_.clear();
+  Pass(3s);
+  EXPECT_EQ(ended_, 0);
 }
 
 TEST_F(GracefulShutdownTest, WaitsForAnAnswerOfEveryConnectedPeer) {
