@@ -41,8 +41,9 @@ struct Identity {
   std::vector<std::string> groups = {};
   /// Of a token. A certificate is judged when a connection begins.
   std::chrono::system_clock::time_point good_until = std::chrono::system_clock::time_point::max();
-  /// Of a token: the name of the key that signed it.
+  /// Of a token: the name of the key that signed it, and what tells it from others of that name.
   std::string issuer = {};
+  std::uint64_t issuer_digest = 0;
 
   /// 0: it is none.
   [[nodiscard]] NodeId node() const;

@@ -65,12 +65,15 @@ class ClientSession final : public Connection::Handler,
             shared->allowances.Of(who_ == nullptr ? "at " + std::to_string(address_) : who_->name,
                                   connection_->loop()->Now())),
         in_flight_memory_(&shared->client_memory) {
-    TellOfToken();
+    NoteToken();
   }
 
   void OnOpen(const std::shared_ptr<Connection>& /*connection*/) override {}
   void OnFrames(std::span<const wire::Frame> frames) override;
   void OnPassedOver(std::uint64_t request_id) override;
+  [[nodiscard]] bool IsTakenBy(const tls::Credentials& credentials) const override {
+    return !HasToken() || credentials.token_keys().HasIssuerOf(*who_);
+  }
   void OnClosed(const CloseReason& reason) override;
   void Send(std::uint64_t request_id, const proto::Response& response) override;
   void Send(std::uint64_t request_id, const wire::GotEntry& got) override;
@@ -101,8 +104,9 @@ class ClientSession final : public Connection::Handler,
   /// for which the old one is no good any more. False: GoOn will be called.
   bool TakeHello(const wire::Frame& frame, MonotonicTime now);
   void OnRenewed(Judged who);
+  [[nodiscard]] bool HasToken() const { return who_ != nullptr && !who_->issuer.empty(); }
   /// Tokens are minted elsewhere: where one is shown, the cluster first learns of it.
-  void TellOfToken() const;
+  void NoteToken() const;
   /// None when the client has as much in flight as it may.
   std::optional<std::uint64_t> Enter(const wire::Frame& frame, bool is_scan);
   /// The number that the client gave the request. None: it is answered, or the client has left.
@@ -261,11 +265,14 @@ void ClientSession::OnRenewed(Judged who) {
         Status(Code::kCancelled, "the token is another's (connect anew with it)"));
   }
   who_ = *std::move(who);
-  TellOfToken();
+  NoteToken();
 }
 
-void ClientSession::TellOfToken() const {
-  if (who_ == nullptr || who_->issuer.empty() || !shared_->hooks.on_token) return;
+void ClientSession::NoteToken() const {
+  if (!HasToken()) return;
+  // Its key may have gone while it was judged.
+  connection_->Recheck(shared_->hooks.trust.keyring->current());
+  if (!shared_->hooks.on_token) return;
   shared_->hooks.on_token(auth::UriOf(*who_) + ", minted with the key '" + who_->issuer +
                           "', shown by " + connection_->remote());
 }

@@ -84,6 +84,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
     /// With Options::watch_progress: bytes wait, and the other machine acknowledges nothing. Again
     /// every few tens of milliseconds while that is so.
     virtual void OnStalled() {}
+    /// Whether they take what the other side has proved to the handler: a token.
+    [[nodiscard]] virtual bool IsTakenBy(const tls::Credentials& /*credentials*/) const {
+      return true;
+    }
     /// The last call, exactly once, also for a dial that failed; from inside Close() or
     /// SayGoodbye() when they are called on the loop.
     virtual void OnClosed(const CloseReason& reason) = 0;
@@ -156,7 +160,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Pause() { paused_ = true; }
   void Resume();
 
-  /// Closes unless these credentials take what the other side has shown.
+  /// Closes unless these credentials take the certificate and the token that the other side has
+  /// shown, or shows in a handshake that is yet to end.
   void Recheck(std::shared_ptr<const tls::Credentials> credentials);
   /// Closes; what was not written is dropped.
   void Close(Status why);
@@ -271,6 +276,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool securing_ = false;
   bool encrypted_ = false;
   std::optional<auth::Identity> shown_;
+  /// Of a Recheck that came before the end of the handshake.
+  std::shared_ptr<const tls::Credentials> rechecks_by_;
   Status deadline_status_;
   /// Changes whenever the deadline is set or cleared.
   std::uint64_t deadline_number_ = 0;

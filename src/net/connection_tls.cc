@@ -16,6 +16,10 @@ namespace {
 /// With which each TLS connection begins (RFC 8446, section 5.1), and no frame.
 constexpr char kTlsHandshake = 22;
 
+std::string NotTakenAnyMore(const std::string& what) {
+  return "the " + what + " that was shown is not taken any more";
+}
+
 }  // namespace
 
 asio::awaitable<bool> Connection::SpeaksPlainly() {
@@ -101,6 +105,9 @@ asio::awaitable<bool> Connection::Secure(bool dialed) {
   }
   auto shown = why.empty() ? io_->tls->Shown() : std::optional<auth::Identity>();
   if (!shown.ok()) why = shown.status().message();
+  const auto newer = std::exchange(rechecks_by_, nullptr);
+  if (why.empty() && newer != nullptr && !io_->tls->IsTakenBy(*newer))
+    why = NotTakenAnyMore("certificate");
   if (!why.empty()) {
     CloseNow(NoTls(why));
     co_return false;
@@ -157,13 +164,16 @@ void Connection::Recheck(std::shared_ptr<const tls::Credentials> credentials) {
   const std::lock_guard lock(mutex_);
   if (outbox_shut_) return;
   asio::post(loop_->context(), [self = shared_from_this(), credentials = std::move(credentials)] {
-    if (!self->encrypted_ || self->closed() || self->io_ == nullptr ||
-        self->io_->tls->IsTakenBy(*credentials)) {
+    if (self->closed() || self->io_ == nullptr) return;
+    if (!self->encrypted_) {
+      self->rechecks_by_ = credentials;
       return;
     }
+    const bool takes_certificate = self->io_->tls->IsTakenBy(*credentials);
+    if (takes_certificate && self->handler_->IsTakenBy(*credentials)) return;
     self->CloseGently(
         {CloseReason::Kind::kUntrusted,
-         {Code::kUnauthenticated, "the certificate that was shown is not taken any more"}});
+         {Code::kUnauthenticated, NotTakenAnyMore(takes_certificate ? "token" : "certificate")}});
   });
 }
 

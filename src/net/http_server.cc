@@ -118,6 +118,16 @@ class HttpServer::Session final : public Guest,
     Read();
   }
 
+  /// The node's files may have changed since the handshake began.
+  bool IsStillTaken() {
+    if constexpr (std::is_same_v<Stream, TlsStream>) {
+      const auto current = server_->keyring_->current();
+      if (std::exchange(taken_by_, current) != current)
+        return current->StillTakes(stream_.native_handle());
+    }
+    return true;
+  }
+
   void Read() {
     parser_.emplace();
     parser_->header_limit(kHeaderBytesMax);
@@ -137,6 +147,11 @@ class HttpServer::Session final : public Guest,
     if (error) {
       keep_alive_ = false;
       return Write({.status = 400, .body = "cannot read the request: " + error.message() + "\n"});
+    }
+    if (!IsStillTaken()) {
+      keep_alive_ = false;
+      return Write(
+          {.status = 401, .body = "the certificate that was shown is not taken any more\n"});
     }
     keep_alive_ = parser_->get().keep_alive();
     const http::verb method = parser_->get().method();
@@ -195,6 +210,7 @@ class HttpServer::Session final : public Guest,
   Stream stream_;
   beast::flat_buffer buffer_;
   std::optional<auth::Identity> shown_;
+  std::shared_ptr<const tls::Credentials> taken_by_;
   std::optional<http::request_parser<http::string_body>> parser_;
   http::response<http::string_body> response_;
   bool keep_alive_ = false;

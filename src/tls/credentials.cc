@@ -24,6 +24,12 @@ Status Unusable(const std::string& file, const std::string& why) {
   return {Code::kInvalidArgument, file + " cannot be used: " + why};
 }
 
+/// Also where it cannot be looked at: who reads it then says why.
+bool MayExist(const std::string& file) {
+  std::error_code error;
+  return std::filesystem::exists(file, error) || error;
+}
+
 /// The one URI among its names.
 Result<auth::Identity> IdentityOf(const X509* certificate) {
   const Names names(static_cast<GENERAL_NAMES*>(
@@ -42,7 +48,10 @@ Result<auth::Identity> IdentityOf(const X509* certificate) {
 system_clock::time_point EndOf(const X509* certificate) {
   std::tm end{};
   if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return {};
-  return system_clock::from_time_t(::timegm(&end));
+  const std::time_t at = ::timegm(&end);
+  // "No end" is written as the year 9999 (RFC 5280, 4.1.2.5), far beyond the clock's range.
+  constexpr auto kNoEnd = system_clock::time_point::max();
+  return at < system_clock::to_time_t(kNoEnd) ? system_clock::from_time_t(at) : kNoEnd;
 }
 
 /// What the certificate proves is asked only after its chain was found to be good.
@@ -99,7 +108,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
   }
   if (SSL_CTX_load_verify_file(context, ca.c_str()) != 1) return Unusable(ca, LastError());
   const std::string revoked = dir + "/" + kRevokedFile;
-  if (std::filesystem::exists(revoked)) {
+  if (MayExist(revoked)) {
     X509_STORE* const store = SSL_CTX_get_cert_store(context);
     if (SSL_CTX_load_verify_file(context, revoked.c_str()) != 1) {
       return Unusable(revoked, LastError());
@@ -116,8 +125,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
 Status Credentials::LoadOwn(const std::string& dir) {
   const std::string certificate = dir + "/" + kCertificateFile;
   const std::string key = dir + "/" + kKeyFile;
-  const bool has_certificate = std::filesystem::exists(certificate);
-  if (!has_certificate && !std::filesystem::exists(key)) return Status::Ok();
+  if (!MayExist(certificate) && !MayExist(key)) return Status::Ok();
   if (const auto text = ReadFile(certificate); !text.ok()) return text.status();
   if (const auto text = ReadSecret(key); !text.ok()) return text.status();
   SSL_CTX* const context = context_.get();
@@ -215,12 +223,14 @@ std::string Keyring::Fingerprint() const {
 }
 
 std::string Keyring::Refresh() {
-  std::string found = Fingerprint();
+  const std::string found = Fingerprint();
+  bool are_new = false;
   {
     const std::lock_guard lock(mutex_);
     looked_at_ = std::chrono::steady_clock::now();
-    if (found == fingerprint_) return {};
-    fingerprint_ = std::move(found);
+    are_new = std::exchange(fingerprint_, found) != found;
+    // What mends a refusal, as chmod does, need not change the fingerprint.
+    if (!are_new && trouble_.empty()) return {};
   }
   auto loaded = Credentials::Load(dir_);
   if (loaded.ok() && !StaysItself(current()->own(), (*loaded)->own())) {
@@ -229,9 +239,9 @@ std::string Keyring::Refresh() {
   }
   const std::lock_guard lock(mutex_);
   if (!loaded.ok()) {
-    trouble_ = "the new files in " + dir_ +
-               " are not taken, the old ones count: " + loaded.status().message();
-    return trouble_;
+    const std::string trouble = "the new files in " + dir_ +
+                                " are not taken, the old ones count: " + loaded.status().message();
+    return std::exchange(trouble_, trouble) != trouble || are_new ? trouble : "";
   }
   trouble_.clear();
   current_ = *std::move(loaded);

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "tls/files.h"
 
@@ -228,7 +229,11 @@ Result<TokenKeys> TokenKeys::Load(const std::string& dir) {
                     file.path().string() +
                         " is no public key of Ed25519, P-256 or RSA of 2,048 bits: " + LastError());
     }
-    keys.keys_[file.path().stem()] = std::move(key);
+    keys.keys_[file.path().stem()] = {std::move(key), Hash64(*text)};
+  }
+  if (error && error != std::errc::no_such_file_or_directory) {
+    return Status(Code::kIoError,
+                  "cannot list " + dir + ": " + error.message() + " (let this user read it)");
   }
   return keys;
 }
@@ -238,7 +243,7 @@ bool TokenKeys::Verifies(std::string_view key_name, std::string_view text,
   const auto key = keys_.find(key_name);
   const std::optional<std::string> bytes = Decode(signature);
   if (key == keys_.end() || !bytes) return false;
-  EVP_PKEY* const by = key->second.get();
+  EVP_PKEY* const by = key->second.key.get();
   const Algorithm algorithm = *AlgorithmOf(by);
   const std::string raw = algorithm.halves ? ToDer(*bytes) : *bytes;
   const DigestContext context(EVP_MD_CTX_new());
@@ -258,7 +263,7 @@ Result<auth::Identity> TokenKeys::Judge(std::string_view token, const std::strin
   const auto key = keys_.find(Text(header, "kid"));
   if (key == keys_.end()) return Refused("no node has the key that signed it (`kid`)");
   const std::string_view text = token.substr(0, (*parts)[0].size() + 1 + (*parts)[1].size());
-  if (Text(header, "alg") != AlgorithmOf(key->second.get())->name || header.contains("crit") ||
+  if (Text(header, "alg") != AlgorithmOf(key->second.key.get())->name || header.contains("crit") ||
       !Verifies(key->first, text, (*parts)[2])) {
     return Refused("its signature does not fit");
   }
@@ -287,7 +292,13 @@ Result<auth::Identity> TokenKeys::Judge(std::string_view token, const std::strin
                         .prefix = has_prefix ? prefix->get<std::string>() : "",
                         .groups = GroupsOf(claims),
                         .good_until = *end,
-                        .issuer = key->first};
+                        .issuer = key->first,
+                        .issuer_digest = key->second.digest};
+}
+
+bool TokenKeys::HasIssuerOf(const auth::Identity& identity) const {
+  const auto key = keys_.find(identity.issuer);
+  return key != keys_.end() && key->second.digest == identity.issuer_digest;
 }
 
 Result<std::string> DescribeToken(std::string_view token) {

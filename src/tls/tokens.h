@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -29,12 +30,19 @@ class TokenKeys {
   /// algorithm follows from the key, never from the token.
   [[nodiscard]] Result<auth::Identity> Judge(std::string_view token, const std::string& cluster,
                                              std::chrono::system_clock::time_point now) const;
+  /// Whether the key by which that token was judged, perhaps by older keys, is among these.
+  [[nodiscard]] bool HasIssuerOf(const auth::Identity& identity) const;
   /// Whether the signature, in base64url, is that of the text by the key of that name.
   [[nodiscard]] bool Verifies(std::string_view key_name, std::string_view text,
                               std::string_view signature) const;
 
  private:
-  std::map<std::string, Key, std::less<>> keys_;
+  struct Issuer {
+    Key key;
+    /// Of its file.
+    std::uint64_t digest = 0;
+  };
+  std::map<std::string, Issuer, std::less<>> keys_;
 };
 
 /// What stands in a token, for people: two lines of JSON. Proves nothing.

@@ -12,6 +12,7 @@
 #include "net/http_post.h"
 #include "tests/unit/net/loopback.h"
 #include "tests/unit/tls/scratch.h"
+#include "tls/files.h"
 #include "tls/session.h"
 
 namespace ringfort::net {
@@ -153,17 +154,27 @@ TEST_F(HttpsTest, WhoSpeaksPlainlyIsToldHowToAsk) {
     ASSERT_FALSE(bytes.empty()) << "it has closed";
     session.Receive(bytes);
   }
-  session.Write("GET / HTTP/1.1\r\n\r\n");
-  session.TakeOutgoing(&bytes);
-  socket.Write(bytes);
-  std::string answer;
-  while (answer.find("hello") == std::string::npos) {
-    session.Receive(socket.ReadBytes());
-    std::array<char, 4096> room{};
-    answer.append(room.data(), session.Read(room));
-  }
-  EXPECT_TRUE(answer.starts_with("HTTP/1.1 200 ")) << answer;
+  const auto get = [&] {
+    session.Write("GET / HTTP/1.1\r\n\r\n");
+    session.TakeOutgoing(&bytes);
+    socket.Write(bytes);
+    std::string answer;
+    while (answer.find("hello") == std::string::npos &&
+           answer.find("any more") == std::string::npos) {
+      session.Receive(socket.ReadBytes());
+      std::array<char, 4096> room{};
+      answer.append(room.data(), session.Read(room));
+    }
+    return answer;
+  };
+  EXPECT_TRUE(get().starts_with("HTTP/1.1 200 "));
   EXPECT_EQ(*asked.Next(), "ada");
+
+  // A connection that is kept does not outlast a revocation.
+  ASSERT_TRUE(tls::Revoke(dir_, dir_ + "/ada").ok());
+  std::filesystem::copy(dir_ + "/" + tls::kRevokedFile, dir_ + "/1");
+  ASSERT_NE((*keyring)->Refresh(), "");
+  EXPECT_TRUE(get().starts_with("HTTP/1.1 401 "));
 }
 
 TEST_F(HttpServerTest, SaysThatItStops) {

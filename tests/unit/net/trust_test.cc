@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include <deque>
+#include <functional>
 #include <memory>
 
 #include "net/connection_group.h"
@@ -80,8 +81,11 @@ class Stranger final : public Connection::Handler {
 
 /// Past its TLS handshake, with every byte in the test's hands.
 struct RawTls {
-  RawTls(std::uint16_t port, const tls::Credentials& credentials)
+  RawTls(
+      std::uint16_t port, const tls::Credentials& credentials,
+      const std::function<void()>& once_connected = [] {})
       : socket(port), session(credentials, tls::Session::Side::kDials) {
+    once_connected();
     for (std::string bytes = "?"; !bytes.empty(); session.Receive(bytes)) {
       const bool needs_more = session.Shake() == tls::Session::Progress::kNeedsMore;
       session.TakeOutgoing(&bytes);
@@ -128,7 +132,16 @@ class TrustTest : public tls::WithAuthority {
     listener_ = *std::move(listener);
     port_ = listener_->port();
   }
-  void OpenWithTls() { Open({.keyring = *tls::Keyring::Open(Make(auth::Role::kNode, "1"))}); }
+  void OpenWithTls() {
+    keyring_ = *tls::Keyring::Open(Make(auth::Role::kNode, "1"));
+    Open({.keyring = keyring_});
+  }
+  /// As a node does.
+  void Reload() {
+    ASSERT_THAT(keyring_->Refresh(), HasSubstr("count from now on"));
+    listener_->Recheck(keyring_->current());
+    RunOn(&loop_, [] {});
+  }
 
   /// What the listener says to a hello over TLS with the credentials in that directory; without:
   /// plainly.
@@ -171,6 +184,7 @@ class TrustTest : public tls::WithAuthority {
   }
 
   std::atomic<const char*> cluster_ = "shop";
+  std::shared_ptr<tls::Keyring> keyring_;
   Mailbox<std::string> events_;
   EventLoop loop_;
   ConnectionGroup group_;
@@ -328,6 +342,38 @@ TEST_F(TrustTest, AConnectionIsNotHandedToAnotherName) {
   ada.socket.Write(ada.Seal(FrameType::kRequest, proto::Request()));
   ada.socket.ReadToEnd();
   EXPECT_EQ(listener_->counters().requests, 0U);
+}
+
+// Who keeps a silent socket open at all times would outlast every revocation.
+TEST_F(TrustTest, ARevocationCountsForWhoHadConnectedAndSaidNothing) {
+  OpenWithTls();
+  const std::string dir = Make(auth::Role::kOperator, "ada");
+  RawTls ada(listener_->port(), **tls::Credentials::Load(dir), [&] {
+    while (listener_->counters().open_connections < 1) std::this_thread::yield();
+    ASSERT_TRUE(tls::Revoke(dir_, dir).ok());
+    std::filesystem::copy(dir_ + "/" + tls::kRevokedFile, dir_ + "/1");
+    Reload();
+  });
+  EXPECT_THAT(events_.Next(), testing::Optional(HasSubstr("not taken any more")));
+}
+
+TEST_F(TrustTest, TokensEndWithTheKeyThatSignedThem) {
+  ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "issuer").ok());
+  OpenWithTls();
+  RawTls bob(listener_->port(), **tls::Credentials::Load(Make(auth::Role::kReadWrite, "ada")));
+  bob.socket.Write(bob.Seal(FrameType::kHello, HelloOfClient(TokenOf("bob"))));
+  const auto is_served = [&] {
+    bob.socket.Write(bob.Seal(FrameType::kRequest, proto::Request()));
+    return within_.requests.Next().has_value();
+  };
+  ASSERT_TRUE(is_served());
+  ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "another").ok());
+  Reload();
+  ASSERT_TRUE(is_served());
+  const std::string keys = dir_ + "/1/" + tls::kTokenKeysDir;
+  std::filesystem::rename(keys + "/another.pem", keys + "/issuer.pem");  // The name is the same.
+  Reload();
+  EXPECT_THAT(events_.Next(), testing::Optional(HasSubstr("not taken any more")));
 }
 
 TEST_F(TrustTest, ANextTokenThatIsNotTakenIsToldOf) {

@@ -68,6 +68,29 @@ TEST_F(CredentialsTest, NewFilesCountAndBrokenOnesChangeNothing) {
   EXPECT_EQ((*keyring)->current()->own()->name, "bob");
 }
 
+// Neither the size nor the time of a file shows it.
+TEST_F(CredentialsTest, AKeyCountsOnceItsModeIsMended) {
+  const std::string dir = Make(auth::Role::kReadOnly, "ada");
+  const auto keyring = Keyring::Open(dir).value();
+  const std::string key = dir + "/" + kKeyFile;
+  fs::permissions(key, fs::perms::group_read, fs::perm_options::add);
+  fs::last_write_time(key, fs::last_write_time(key) + std::chrono::seconds(1));
+  EXPECT_THAT(keyring->Refresh(), HasSubstr("chmod 600"));
+  fs::permissions(key, fs::perms::group_read, fs::perm_options::remove);
+  EXPECT_THAT(keyring->Refresh(), HasSubstr("count from now on"));
+  EXPECT_EQ(keyring->trouble(), "");
+}
+
+// Not as if it were not there; and an exception would end the node that reloads.
+TEST_F(CredentialsTest, WhatCannotBeLookedAtIsRefused) {
+  for (const char* name : {kRevokedFile, kCertificateFile, kTokenKeysDir}) {
+    const std::string dir = Make(auth::Role::kReadOnly, name);
+    fs::remove(dir + "/" + name);
+    fs::create_symlink(name, dir + "/" + name);  // To itself.
+    EXPECT_THAT(Credentials::Load(dir).status().message(), HasSubstr(dir + "/" + name));
+  }
+}
+
 TEST_F(CredentialsTest, ANodeStaysItselfWhateverItsFilesSay) {
   const std::string dir = Make(auth::Role::kNode, "1");
   const auto keyring = Keyring::Open(dir);
