@@ -14,6 +14,7 @@
 #include "ringfort/admin.h"
 #include "ringfort/disk.pb.h"
 #include "tests/integration/local_cluster.h"
+#include "tests/unit/net/loopback.h"
 #include "tls/authority.h"
 #include "tls/files.h"
 #include "wal/identity_file.h"
@@ -89,6 +90,30 @@ TEST_F(TrustTest, ANodeJoins) {
     const auto state = carol.ClusterState();
     return state.ok() && state->nodes.size() == 4 && state->nodes.back().replicas > 0;
   })) << cluster_.Output(4);
+}
+
+// The page asks the cluster with the node's own rights.
+TEST_F(TrustTest, ThePageShowsEventsOnlyToWhoMayAskForThem) {
+  const std::uint16_t port = FreePort();
+  cluster_.Start(1, {TlsOf(1)[0], "--http_listen=127.0.0.1:" + std::to_string(port)});
+  for (const std::uint32_t node : {2U, 3U}) cluster_.Start(node, TlsOf(node));
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  ASSERT_TRUE(carol.Rebalance(RebalanceAction::kPause).ok());
+  const auto page_of = [&](auth::Role role) {
+    const auto until = std::chrono::system_clock::now() + std::chrono::hours(1);
+    const auto token =
+        tls::MintTokenBy(certs_ + "/issuer.key",
+                         {.cluster = "test", .role = role, .name = "dave", .good_until = until});
+    net::RawSocket socket(port);
+    socket.Write("GET /status.json HTTP/1.1\r\nAuthorization: Bearer " + *token +
+                 "\r\nConnection: close\r\n\r\n");
+    return socket.ReadToEnd();
+  };
+  ASSERT_TRUE(Eventually(seconds(20), [&] {
+    return page_of(auth::Role::kOperator).find("carol") != std::string::npos;
+  }));
+  EXPECT_THAT(page_of(auth::Role::kMetrics),
+              AllOf(HasSubstr("\"shards\""), testing::Not(HasSubstr("carol"))));
 }
 
 TEST_F(TrustTest, EverybodyMayDoWhatHisCertificateSays) {

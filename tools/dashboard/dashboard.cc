@@ -93,8 +93,10 @@ bool Dashboard::Answer(const net::HttpRequest& request, const server::Access& ac
     reply(server::Refusal(who.status()));
     return true;
   }
+  // Who needs no name here is on this machine, or the cluster has no rights.
+  const bool sees_all = who->empty() || access(auth::Right::kOperate).ok();
   const std::lock_guard lock(mutex_);
-  waiting_.push_back({reply, RevisionIn(request.query), acts ? request.body : "",
+  waiting_.push_back({reply, RevisionIn(request.query), sees_all, acts ? request.body : "",
                       who->empty() ? "somebody at a node's page" : *std::move(who)});
   asked_.notify_one();
   return true;
@@ -117,7 +119,7 @@ void Dashboard::Work() {
       if (!asked.order.empty()) {
         asked.reply(Act(asked));
       } else {
-        asked.reply({.content_type = "application/json", .body = Look(asked.revision)});
+        asked.reply({.content_type = "application/json", .body = Look(asked)});
       }
     }
     lock.lock();
@@ -138,7 +140,8 @@ net::HttpAnswer Dashboard::Act(const Asked& asked) {
   return {.status = 409, .content_type = "application/json", .body = Failed(done.status())};
 }
 
-std::string Dashboard::Look(std::uint64_t revision) {
+std::string Dashboard::Look(const Asked& asked) {
+  const std::uint64_t revision = asked.revision;
   const Clock::time_point now = Clock::now();
   const bool has_all = revision == revision_ && revision != 0;
   const auto age = now - whole_at_;
@@ -148,7 +151,8 @@ std::string Dashboard::Look(std::uint64_t revision) {
   } else if (now - glance_at_ > kFresh && age > kFresh && Glance()) {
     if (const Status taken = TakeWhole(); !taken.ok()) return Failed(taken);
   }
-  return revision == revision_ ? glance_ : whole_;
+  if (revision == revision_) return glance_;
+  return asked.sees_all ? whole_ : whole_for_status_;
 }
 
 Status Dashboard::Connect() {
@@ -192,6 +196,9 @@ Status Dashboard::TakeWhole() {
                  std::any_of(json["findings"].begin(), json["findings"].end(), matters);
   json["revision"] = ++revision_;
   whole_ = cli::JsonText(json) + "\n";
+  json["events"] = cli::Json::array();
+  for (cli::Json& shard : json["shards"]) shard.erase("hot");
+  whole_for_status_ = cli::JsonText(json) + "\n";
   glance_ =
       cli::JsonText(
           {{"revision", revision_}, {"nodes", cli::Json::array()}, {"busy", cli::Json::array()}}) +

@@ -40,6 +40,8 @@ class Dashboard final : public server::MorePages {
     net::HttpServer::Reply reply;
     /// Of a look: what the page has already, 0 nothing.
     std::uint64_t revision = 0;
+    /// Also events and hot keys, which are for operators.
+    bool sees_all = false;
     /// Of an action: what is to be done; and by whom.
     std::string order = {};
     std::string who = {};
@@ -47,7 +49,7 @@ class Dashboard final : public server::MorePages {
 
   void Work();
   /// The cluster as it is now: JSON. One look serves all who ask within a second.
-  std::string Look(std::uint64_t revision);
+  std::string Look(const Asked& asked);
   /// Not ok: the cluster cannot be asked.
   Status Connect();
   Status TakeWhole();
@@ -63,6 +65,8 @@ class Dashboard final : public server::MorePages {
   std::uint64_t known_map_version_ = 0;
   /// All of it, with its number, as of whole_at_.
   std::string whole_;
+  /// The same without what is for operators.
+  std::string whole_for_status_;
   std::uint64_t revision_ = 0;
   Clock::time_point whole_at_;
   /// Something was wrong then, or moved.
