@@ -159,8 +159,9 @@ std::vector<CtlCommand> DataCommands() {
         .details =
             "Each line of the input is one change: {\"put\": SORT_KEY, \"value\": ...}, and in the"
             " same way delete, increment (by, initial, floor, ceiling), touch (ttl_ms), check, or"
-            " delete_range (end). With if_absent, if_present or if_version it happens only if that"
-            " holds. What is not UTF-8 text stands as base64 under put_base64, value_base64. Prints"
+            " delete_range (end). With if_absent, if_present or if_version (not for ranges) it"
+            " happens only if that holds."
+            " What is not UTF-8 text stands as base64 under put_base64, value_base64. Prints"
             " the version, and what the counters are then.",
         .flags = {{.name = "file",
                    .default_value = "-",
@@ -239,7 +240,8 @@ std::vector<CtlCommand> DataCommands() {
             " written meanwhile may or may not be among them.\n"
             "With --consistency=any-replica each shard is read from the one copy, of those that"
             " answer, which has applied the most: also where no majority is left. What that copy"
-            " lacks is not in the file; which node each shard was read from is said.",
+            " lacks is not in the file; which node each shard was read from is said. Where a shard "
+            "is missing, a FILE that was there stays, and this one is FILE.incomplete.",
         .flags = {kEntryFormat, kColumns, kConsistency}},
        RunExport},
   };

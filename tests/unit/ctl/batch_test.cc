@@ -33,14 +33,33 @@ TEST(BatchLines, SayEachChange) {
   EXPECT_EQ(changes[6].range.end, "g");
 }
 
+TEST(BatchLines, KeepTheConditionOfAnIncrementOrATouch) {
+  for (const char* line :
+       {R"({"increment": "n", "if_version": 9})", R"({"touch": "n", "if_version": 9})"}) {
+    Batch batch("user:17");
+    ASSERT_TRUE(AddChange(line, &batch).ok());
+    ASSERT_EQ(batch.changes().size(), 2U);
+    EXPECT_EQ(batch.changes()[0].sort_key, "n");
+    EXPECT_EQ(batch.changes()[0].condition.if_version, 9U);
+  }
+}
+
 TEST(BatchLines, AreRefusedWithAReason) {
-  for (const auto& [line, why] : {std::pair{"put a 1", "no JSON object"},
-                                  {"{}", "names no change"},
-                                  {R"({"put": "a"})", "has no value"},
-                                  {R"({"put": "a", "delete": "b"})", "more than one"},
-                                  {R"({"delete": "a", "if_verson": 3})", "not known"},
-                                  {R"({"delete": "a", "if_version": "3"})", "no whole number"},
-                                  {R"({"put": 1})", "quotes"}}) {
+  for (const auto& [line, why] :
+       {std::pair{"put a 1", "no JSON object"},
+        {"{}", "names no change"},
+        {R"({"put": "a"})", "has no value"},
+        {R"({"put": "a", "delete": "b"})", "more than one"},
+        {R"({"delete": "a", "if_verson": 3})", "not known"},
+        {R"({"delete": "a", "if_version": "3"})", "no whole number"},
+        {R"({"delete": "a", "if_present": "true"})", "neither true nor false"},
+        {R"({"delete": "a", "if_version": -1})", "out of range"},
+        {R"({"delete": "a", "if_version_base64": "MQ=="})", "not known"},
+        {R"({"increment": "a", "by": 18446744073709551615})", "out of range"},
+        {R"({"increment": "a", "value": "5"})", "not known for increment"},
+        {R"({"delete_range": "a", "if_absent": true})", "not known"},
+        {R"({"delete_range": "2023", "end": 2024})", "quotes"},
+        {R"({"put": 1})", "quotes"}}) {
     Batch batch("user:17");
     EXPECT_THAT(AddChange(line, &batch).message(), HasSubstr(why)) << line;
     EXPECT_TRUE(batch.changes().empty());

@@ -4,12 +4,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
 #include "tests/unit/ctl/run_ctl.h"
 #include "tests/unit/ctl/sample_cluster.h"
 #include "tools/cli/errors.h"
+#include "tools/ctl/data/output_file.h"
 #include "tools/ctl/output/json_bytes.h"
 #include "tools/ctl/program.h"
 
@@ -69,6 +71,8 @@ TEST_F(DataCommands, DeleteRangeWantsABound) {
   for (const char* sort_key : {"a/1", "a/2", "b"}) Ctl({"put", "k", "v", "--sort-key", sort_key});
   EXPECT_EQ(Ctl({"delete-range", "k"}).code, cli::kUsageError);
   EXPECT_EQ(Ctl({"delete-range", "k", "--all", "--begin=a"}).code, cli::kUsageError);
+  EXPECT_EQ(Ctl({"delete-range", "k", "--prefix="}).code, cli::kUsageError);
+  EXPECT_EQ(Ctl({"delete-range", "k", "--begin="}).code, cli::kUsageError);
   EXPECT_EQ(Ctl({"delete-range", "k", "--prefix=a/"}).out, "version 4\n");
   EXPECT_EQ(Ctl({"scan", "k", "--count"}).out, "1\n");
   EXPECT_EQ(Ctl({"delete-range", "k", "--all"}).code, 0);
@@ -269,6 +273,28 @@ TEST_F(DataCommands, ExportGivesBackWhatImportTook) {
   cluster_->entries.clear();
   EXPECT_EQ(Ctl({"import", "--format=jsonl", path_}).code, 0);
   EXPECT_EQ(cluster_->entries.size(), 20U);
+}
+
+TEST_F(DataCommands, ExportKeepsAFirstKeyThatBeginsAsAnEditorsFile) {
+  const Key key("\xef\xbb\xbfk");
+  cluster_->entries[key] = {"v", 1};
+  EXPECT_EQ(Ctl({"export", File("")}).code, 0);
+  cluster_->entries.clear();
+  EXPECT_EQ(Ctl({"import", path_}).code, 0);
+  EXPECT_EQ(ValueOf(key), "v");
+}
+
+// It may be the last backup, on the day when shards are lost.
+TEST_F(DataCommands, AnExportWithoutSomeShardsReplacesNoFile) {
+  const std::string incomplete = File("whole") + ".incomplete";
+  OutputFile output = OutputFile::Open(path_).value();
+  ASSERT_TRUE(output.Write("a part").ok());
+  output.KeepWhatWasThere();
+  ASSERT_TRUE(output.Finish().ok());
+  EXPECT_EQ(Content(), "whole");
+  EXPECT_EQ(output.path(), incomplete);
+  std::filesystem::rename(incomplete, path_);
+  EXPECT_EQ(Content(), "a part");
 }
 
 TEST_F(DataCommands, ExportDropsNoSortKey) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "ringfort/limits.h"
@@ -14,9 +15,19 @@
 namespace ringfort::ctl {
 namespace {
 
-constexpr std::array kKinds{"put", "delete", "increment", "touch", "check", "delete_range"};
-constexpr std::array kMore{"value", "if_absent", "if_present", "if_version", "ttl_ms",
-                           "by",    "initial",   "floor",      "ceiling",    "end"};
+/// A change, and the fields that it may have beside its condition.
+struct ChangeKind {
+  const char* name;
+  std::array<std::string_view, 5> fields;
+};
+constexpr std::array kKinds{
+    ChangeKind{"put", {"value", "ttl_ms"}},
+    ChangeKind{"delete", {}},
+    ChangeKind{"increment", {"by", "initial", "floor", "ceiling", "ttl_ms"}},
+    ChangeKind{"touch", {"ttl_ms"}},
+    ChangeKind{"check", {}},
+    ChangeKind{"delete_range", {"end"}}};
+constexpr std::array kConditions{"if_absent", "if_present", "if_version"};
 
 Status BadChange(const std::string& what) {
   return {Code::kInvalidArgument, what};
@@ -28,13 +39,20 @@ Status Read(const Json& object, const char* name, std::optional<T>* number) {
   const auto found = object.find(name);
   if (found == object.end()) return Status::Ok();
   if (!found->is_number_integer()) return BadChange(std::string(name) + " is no whole number");
+  const bool fits = found->is_number_unsigned()
+                        ? std::in_range<T>(found->template get<std::uint64_t>())
+                        : std::in_range<T>(found->template get<std::int64_t>());
+  if (!fits) return BadChange(std::string(name) + " is out of range");
   *number = found->template get<T>();
   return Status::Ok();
 }
 
-bool IsTrue(const Json& object, const char* name) {
+Status Read(const Json& object, const char* name, bool* is_true) {
   const auto found = object.find(name);
-  return found != object.end() && found->is_boolean() && found->get<bool>();
+  if (found == object.end()) return Status::Ok();
+  if (!found->is_boolean()) return BadChange(std::string(name) + " is neither true nor false");
+  *is_true = found->get<bool>();
+  return Status::Ok();
 }
 
 /// What a change may say beside its sort key.
@@ -48,11 +66,11 @@ struct Details {
 
 Result<Details> DetailsOf(const Json& object) {
   Details details;
-  details.condition = {.if_absent = IsTrue(object, "if_absent"),
-                       .if_present = IsTrue(object, "if_present")};
   std::optional<std::int64_t> ttl_ms;
   for (const Status& status :
-       {Read(object, "if_version", &details.condition.if_version), Read(object, "ttl_ms", &ttl_ms),
+       {Read(object, "if_absent", &details.condition.if_absent),
+        Read(object, "if_present", &details.condition.if_present),
+        Read(object, "if_version", &details.condition.if_version), Read(object, "ttl_ms", &ttl_ms),
         Read(object, "by", &details.by), Read(object, "initial", &details.initial),
         Read(object, "floor", &details.counter.floor),
         Read(object, "ceiling", &details.counter.ceiling)}) {
@@ -63,12 +81,19 @@ Result<Details> DetailsOf(const Json& object) {
   return details;
 }
 
-Status CheckNames(const Json& object) {
+/// A field that is passed over could be a condition that its writer relies on.
+Status CheckNames(const Json& object, const ChangeKind& kind) {
+  const auto is_among = [](const auto& names, std::string_view name) {
+    return !name.empty() && std::ranges::find(names, name) != names.end();
+  };
   for (const auto& [name, value] : object.items()) {
     const std::string plain = name.ends_with("_base64") ? name.substr(0, name.size() - 7) : name;
-    if (std::ranges::find(kKinds, plain) == kKinds.end() &&
-        std::ranges::find(kMore, plain) == kMore.end()) {
-      return BadChange("has a field " + cli::Printable(name) + " that is not known");
+    const bool is_bytes = plain == kind.name || plain == "value" || plain == "end";
+    const bool is_condition =
+        is_among(kConditions, name) && std::string_view(kind.name) != "delete_range";
+    if (plain != kind.name && !is_condition && !is_among(kind.fields, is_bytes ? plain : name)) {
+      return BadChange("has a field " + cli::Printable(name) + " that is not known for " +
+                       kind.name);
     }
   }
   return Status::Ok();
@@ -80,35 +105,42 @@ Status AddChange(std::string_view line, Batch* batch) {
   const Json object = Json::parse(line, nullptr, /*allow_exceptions=*/false);
   if (!object.is_object())
     return BadChange("is no JSON object, such as {\"put\": \"a\", \"value\": \"1\"}");
-  if (Status status = CheckNames(object); !status.ok()) return status;
-  std::string kind;
+  const ChangeKind* found = nullptr;
   std::string sort_key;
-  for (const char* name : kKinds) {
-    Result<std::string> named = GetBytes(object, name);
+  for (const ChangeKind& each : kKinds) {
+    Result<std::string> named = GetBytes(object, each.name);
     if (named.status().code() == Code::kNotFound) continue;
     if (!named.ok()) return named.status();
-    if (!kind.empty()) return BadChange("is more than one change (write a line for each)");
-    kind = name;
+    if (found != nullptr) return BadChange("is more than one change (write a line for each)");
+    found = &each;
     sort_key = *std::move(named);
   }
-  if (kind.empty())
+  if (found == nullptr)
     return BadChange("names no change: put, delete, increment, touch, check or delete_range");
+  if (Status status = CheckNames(object, *found); !status.ok()) return status;
   const Result<Details> details = DetailsOf(object);
   if (!details.ok()) return details.status();
+  const std::string_view kind = found->name;
+  const Condition& condition = details->condition;
+  const bool has_condition = condition.if_absent || condition.if_present || condition.if_version;
+  // These two have no place for one.
+  if (has_condition && (kind == "increment" || kind == "touch")) batch->Check(sort_key, condition);
   if (kind == "put") {
     Result<std::string> value = GetBytes(object, "value");
     if (!value.ok()) return BadChange(value.status().message());
-    batch->Put(std::move(sort_key), *std::move(value), details->condition, details->ttl);
+    batch->Put(std::move(sort_key), *std::move(value), condition, details->ttl);
   } else if (kind == "delete") {
-    batch->Delete(std::move(sort_key), details->condition);
+    batch->Delete(std::move(sort_key), condition);
   } else if (kind == "increment") {
     batch->Increment(std::move(sort_key), details->by.value_or(1), details->counter, details->ttl);
   } else if (kind == "touch") {
     batch->Touch(std::move(sort_key), details->ttl);
   } else if (kind == "check") {
-    batch->Check(std::move(sort_key), details->condition);
+    batch->Check(std::move(sort_key), condition);
   } else {
     const Result<std::string> end = GetBytes(object, "end");
+    // Taken for no end, it would delete all the rest.
+    if (!end.ok() && end.status().code() != Code::kNotFound) return end.status();
     ScanRange range{.begin = std::move(sort_key)};
     if (end.ok()) range.end = *end;
     batch->DeleteRange(std::move(range));

@@ -305,7 +305,8 @@ int RunDeleteRange(const cli::CommandLine& line, Client& client, Terminal& termi
   if (!key.ok()) return FailAt(line, terminal, key.status());
   Result<ScanRange> range = RangeOf(line);
   if (!range.ok()) return FailAt(line, terminal, range.status());
-  const bool has_bound = line.Has("begin") || line.Has("end") || line.Has("prefix");
+  // An empty one, as of a variable that is not set, is none.
+  const bool has_bound = !range->begin.empty() || range->end || !range->prefix.empty();
   if (has_bound == line.Switch("all")) {
     return FailAt(line, terminal,
                   {Code::kInvalidArgument,

@@ -13,6 +13,7 @@
 #include "tools/cli/numbers.h"
 #include "tools/ctl/data/entry_format.h"
 #include "tools/ctl/data/import.h"
+#include "tools/ctl/data/line_reader.h"
 #include "tools/ctl/data/output_file.h"
 #include "tools/ctl/output/cluster_text.h"
 #include "tools/ctl/output/progress.h"
@@ -64,6 +65,8 @@ struct Sink {
           format, Entry{std::move(entry.key), std::move(entry.value), entry.ttl}, &lines);
       if (!status.ok()) return status;
     }
+    // Of a first line, an import would take that for an editor's.
+    if (state->bytes == 0 && lines.starts_with(kByteOrderMark)) lines.insert(0, "\n");
     if (Status status = output->Write(lines); !status.ok()) return status;
     state->entries += page->entries.size();
     state->bytes += lines.size();
@@ -152,6 +155,7 @@ Status WriteCopies(Client& client, std::chrono::milliseconds timeout, const Sink
     Status status = WriteShard(client, shard, shards, CopiesOf(*survey, shard), sink, sources);
     if (!status.ok()) return status;
   }
+  if (!sources->missing.empty()) sink.output->KeepWhatWasThere();  // It may be the last backup.
   return sink.output->Finish();
 }
 
@@ -191,8 +195,9 @@ int RunExport(const cli::CommandLine& line, Client& client, Terminal& terminal) 
   terminal.err << "exported " << SummaryLine(state) << "\n";
   if (sources.missing.empty()) return cli::kDone;
   return cli::Fail(terminal.err, "export",
-                   {Code::kUnavailable, "not all shards are in the file: " + sources.missing +
-                                            " (start more nodes, and export again)"});
+                   {Code::kUnavailable,
+                    "not all shards are in the file" + (path == "-" ? "" : " " + output->path()) +
+                        ": " + sources.missing + " (start more nodes, and export again)"});
 }
 
 }  // namespace ringfort::ctl

@@ -66,11 +66,13 @@ Status Importer::TakeLines(LineReader& lines, const cli::Interrupt& interrupt) {
   std::uint64_t last = 0;
   const auto interrupted = [&last] {
     const std::string next = std::to_string(last + 1);
-    return Status(Code::kCancelled, "interrupted after line " + std::to_string(last) +
-                                        " (what stands above it is stored, or in the file of "
-                                        "rejected lines; go on with the lines" +
-                                        " from " + next + ": tail -n +" + next +
-                                        " FILE | ringfortctl import -)");
+    return Status(
+        Code::kCancelled,
+        "interrupted after line " + std::to_string(last) +
+            " (what stands above it is stored, or in the file of "
+            "rejected lines; go on with the lines" +
+            " from " + next + ": tail -n +" + next +
+            " FILE | ringfortctl import -, with the same flags; import rejected lines first)");
   };
   while (true) {
     Result<std::optional<LineReader::Line>> next = lines.Next();

@@ -14,7 +14,6 @@
 namespace ringfort::ctl {
 namespace {
 
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 constexpr std::size_t kReadBytes = std::size_t{256} << 10;
 
 Status ReadError(const std::string& path, int error) {

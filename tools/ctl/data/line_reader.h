@@ -12,6 +12,9 @@
 
 namespace ringfort::ctl {
 
+/// At the beginning of a file it belongs to no line.
+inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+
 class LineReader {
  public:
   struct Line {

@@ -92,6 +92,10 @@ Status OutputFile::Write(std::string_view bytes) {
   return WriteAll(file_, bytes) ? Status::Ok() : Error("cannot be written", errno);
 }
 
+void OutputFile::KeepWhatWasThere() {
+  if (!partial_path_.empty() && ::access(path_.c_str(), F_OK) == 0) path_ += ".incomplete";
+}
+
 Status OutputFile::Finish() {
   if (is_standard_output()) return Status::Ok();
   // Some places, such as a pipe's, cannot be synced: what was written there is all there is.

@@ -25,7 +25,11 @@ class OutputFile {
   ~OutputFile();
 
   Status Write(std::string_view bytes);
+  /// Something is missing: where a file was there, Finish leaves it, and names this one
+  /// PATH.incomplete.
+  void KeepWhatWasThere();
   Status Finish();
+  [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
   OutputFile(int file, std::string path) : file_(file), path_(std::move(path)) {}
