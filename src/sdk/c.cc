@@ -299,7 +299,7 @@ ringfort_call* ringfort_put_many(ringfort_client* client, const ringfort_entry* 
     std::vector<ringfort::Entry> copied;
     copied.reserve(count);
     for (std::size_t i = 0; i < count; ++i) {
-      copied.push_back({KeyOf(entries[i].key), TextOf(entries[i].value)});
+      copied.push_back({KeyOf(entries[i].key), TextOf(entries[i].value), TtlOf(read)});
     }
     client->client.AsyncPutMany(copied, CallOf(read), done);
   });

@@ -443,7 +443,9 @@ Result<std::uint32_t> Client::DiscardVoid(std::uint32_t shard, std::uint32_t nod
 }
 
 Status Client::Drain(Timeout timeout) {
-  return impl_->Drain(timeout.count() == 0 ? impl_->options().timeout : timeout);
+  constexpr Timeout kAsGoodAsForEver = std::chrono::years(1);  // Timeout::max() would overflow.
+  return impl_->Drain(timeout.count() == 0 ? impl_->options().timeout
+                                           : std::min(timeout, kAsGoodAsForEver));
 }
 
 std::uint32_t Client::ShardOf(std::string_view shard_key) const {

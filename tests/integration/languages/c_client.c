@@ -147,12 +147,15 @@ static void Many(ringfort_client* client) {
     entries[i].key = keys[i];
     entries[i].value = ringfort_text(names[i]);
   }
-  END(ringfort_put_many(client, entries, kEntries, NULL), RINGFORT_OK);
+  ringfort_options for_an_hour = RINGFORT_OPTIONS;
+  for_an_hour.ttl_ms = 3600000;
+  END(ringfort_put_many(client, entries, kEntries, &for_an_hour), RINGFORT_OK);
   ringfort_call* call = ringfort_get_many(client, keys, kEntries, NULL);
   const ringfort_answer* answer = ringfort_call_wait(call);
   EXPECT(ringfort_answer_part_count(answer) == kEntries);
   for (size_t i = 0; i < kEntries; ++i) {
     EXPECT(Is(ringfort_answer_value(ringfort_answer_part(answer, i)), names[i]));
+    EXPECT(ringfort_answer_ttl_ms(ringfort_answer_part(answer, i)) > 0);
   }
   ringfort_call_free(call);
 

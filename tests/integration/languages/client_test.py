@@ -1,7 +1,9 @@
 """The Python package against the cluster whose node RINGFORT_SEEDS names."""
 
 import concurrent.futures
+import copy
 import os
+import pickle
 import time
 import unittest
 
@@ -47,6 +49,19 @@ class ClientTest(unittest.TestCase):
         self.assertLessEqual({entry[0] for entry in entries},
                              {(e.shard_key.decode(errors="replace"), e.sort_key.decode(errors="replace"))
                               for e in self.store.scan_all(page=9)})
+
+    def test_errors_are_pickled_and_handles_are_not_copied(self):
+        self.store.put("pickled", "v")
+        for call in (lambda: self.store.put("pickled", "v", if_absent=True), lambda: self.store.get("k" * 2000)):
+            with self.assertRaises(ringfort.Error) as raised:
+                call()
+            again = pickle.loads(pickle.dumps(raised.exception))
+            self.assertEqual((type(again), str(again), vars(again)),
+                             (type(raised.exception), str(raised.exception), vars(raised.exception)))
+        error = ringfort.Unavailable("Unavailable", "why", ringfort.Effect.UNKNOWN, 0.5)
+        self.assertEqual(str(copy.copy(error)), str(error))
+        for handle in (self.store, ringfort.Batch("k")):
+            self.assertRaises(TypeError, copy.copy, handle)
 
     def test_many(self):
         keys = [f"many-{i}" for i in range(1000)]

@@ -154,7 +154,7 @@ TEST_F(ClientTest, DrainingWaitsForWhatIsUnderWayAndTakesNoMore) {
   EXPECT_EQ(client_->Drain(10ms).code(), Code::kDeadlineExceeded);
   EXPECT_FALSE(returned);
   EXPECT_EQ(client_->Put("k", "x").status().code(), Code::kCancelled);
-  const Status drained = client_->Drain(10s);
+  const Status drained = client_->Drain(Timeout::max());
   EXPECT_TRUE(drained.ok()) << drained.ToString();
   EXPECT_TRUE(returned);
 }

@@ -48,6 +48,10 @@ class Error(Exception):
         self.retry_after = retry_after
         """In seconds: how long to wait before another try; 0: no hint."""
 
+    def __reduce__(self):
+        """So that it can leave a worker process."""
+        return type(self), (self.code, self.args[0][len(self.code) + 2:], self.effect, self.retry_after)
+
 
 class ConditionFailed(Error):
     """Nothing was changed, for a condition did not hold: read again and decide anew."""
@@ -142,6 +146,9 @@ class Batch:
     def __del__(self):
         _c.library.ringfort_batch_free(self.__dict__.get("_handle"))
 
+    def __reduce__(self):
+        raise TypeError("a Batch cannot be copied or pickled (make another)")
+
     def put(self, sort_key: Text, value: Text, *, if_version: Optional[int] = None, if_absent: bool = False,
             if_present: bool = False, ttl: Optional[float] = None) -> Batch:
         _c.library.ringfort_batch_put(self._handle, _bytes(sort_key), _bytes(value),
@@ -195,6 +202,9 @@ class Client:
 
     def __del__(self):
         self.close()
+
+    def __reduce__(self):
+        raise TypeError("a Client cannot be copied or pickled (connect again)")
 
     def close(self) -> None:
         """Ends what is under way. No other thread may be in a call. Again: nothing."""
