@@ -1,7 +1,9 @@
 #include "tools/bench/load.h"
 
 #include <algorithm>
+#include <charconv>
 #include <condition_variable>
+#include <cstring>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -11,6 +13,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/random.h"
 #include "base/thread_start.h"
 #include "tools/cli/interrupt.h"
 
@@ -31,35 +34,45 @@ Key KeyOf(const LoadOptions& options, std::uint64_t number) {
   return key;
 }
 
-void Stamp(std::uint64_t key, std::string* value) {
-  char stamp[sizeof(key)];
-  StoreLittle(stamp, key);
-  std::copy_n(stamp, std::min(sizeof(stamp), value->size()), value->begin());
+/// A value begins with the number of its key. The rest does not compress, also not beside other
+/// values, so that the disk sees the load that is asked for.
+void FillValue(std::uint64_t key, std::string* value) {
+  Random random(key);
+  std::uint64_t word = key;
+  for (std::size_t at = 0; at < value->size(); at += sizeof(word), word = random.Next()) {
+    char bytes[sizeof(word)];
+    StoreLittle(bytes, word);
+    if (value->size() - at >= sizeof(word)) {
+      std::memcpy(value->data() + at, bytes, sizeof(word));
+    } else {
+      std::memcpy(value->data() + at, bytes, value->size() - at);
+    }
+  }
 }
 
-bool HasStamp(std::string_view value, std::uint64_t key) {
-  std::string stamp(std::min(sizeof(key), value.size()), '\0');
-  Stamp(key, &stamp);
+bool IsValueOf(std::uint64_t key, std::string_view value, const LoadOptions& options) {
+  std::string stamp(std::min(sizeof(key), options.value_bytes), '\0');
+  FillValue(key, &stamp);
   return value.starts_with(stamp);
 }
 
 /// Whether what was read is the value of that key; none: the answer has no value.
-std::optional<bool> IsRight(const Found& found, std::uint64_t key) {
-  return HasStamp(found.value, key);
+std::optional<bool> IsRight(const Found& found, std::uint64_t key, const LoadOptions& options) {
+  return IsValueOf(key, found.value, options);
 }
-std::optional<bool> IsRight(const ScanPage& page, std::uint64_t key) {
-  return !page.entries.empty() && HasStamp(page.entries.front().value, key);
+std::optional<bool> IsRight(const ScanPage& page, std::uint64_t key, const LoadOptions& options) {
+  if (page.entries.empty() || !IsValueOf(key, page.entries.front().value, options)) return false;
+  // Keys that are being inserted may be missing in between.
+  return std::ranges::all_of(page.entries, [&](const ScanEntry& entry) {
+    std::uint64_t place = 0;
+    const std::string& digits = entry.key.sort_key;
+    std::from_chars(digits.data(), digits.data() + digits.size(), place);
+    return IsValueOf(key - key % kKeysOfAShardKey + place, entry.value, options);
+  });
 }
-std::optional<bool> IsRight(Version /*written*/, std::uint64_t /*key*/) {
+std::optional<bool> IsRight(Version /*written*/, std::uint64_t /*key*/,
+                            const LoadOptions& /*options*/) {
   return std::nullopt;
-}
-
-/// Bytes that do not compress, so that the disk sees the load that is asked for.
-std::string RandomValue(std::size_t bytes, std::uint64_t seed) {
-  std::mt19937_64 random(seed);
-  std::string value(bytes, '\0');
-  std::generate(value.begin(), value.end(), [&random] { return static_cast<char>(random()); });
-  return value;
 }
 
 /// One connection with its share of the requests. In a closed loop each answer sends the next
@@ -71,7 +84,6 @@ class Lane {
       : options_(options),
         outstanding_(outstanding),
         rate_(rate),
-        value_(RandomValue(options.value_bytes, seed)),
         picker_(options.workload.distribution, options.keys),
         keys_(keys),
         random_(seed),
@@ -147,8 +159,8 @@ class Lane {
   /// Good until this thread asks again.
   std::string_view ValueOf(std::uint64_t key) const {
     thread_local std::string value;
-    if (value.size() != value_.size()) value = value_;
-    Stamp(key, &value);
+    value.resize(options_.value_bytes);
+    FillValue(key, &value);
     return value;
   }
 
@@ -156,7 +168,7 @@ class Lane {
     const Key key = KeyOf(options_, choice.key);
     const auto done = [this, choice, begin](const auto& answer) {
       OnAnswer(choice, begin, answer.status(),
-               answer.ok() ? IsRight(*answer, choice.key) : std::nullopt);
+               answer.ok() ? IsRight(*answer, choice.key, options_) : std::nullopt);
     };
     switch (choice.kind) {
       case RequestKind::kRead: return client_.AsyncGet(key, options_.get, done);
@@ -169,7 +181,7 @@ class Lane {
       case RequestKind::kReadModifyWrite: break;
     }
     client_.AsyncGet(key, options_.get, [this, key, choice, done](const Result<Found>& found) {
-      if (!found.ok()) return done(found);
+      if (!found.ok() || !IsValueOf(choice.key, found->value, options_)) return done(found);
       client_.AsyncPut(key, ValueOf(choice.key), options_.put, done);
     });
   }
@@ -191,8 +203,11 @@ class Lane {
           Count(&answered_.errors, status);
         }
       }
+      // The library refuses those inside the call, and the next one, too: the stack would overflow.
+      const bool is_hopeless =
+          status.code() == Code::kTooLarge || status.code() == Code::kInvalidArgument;
       // Among hundreds of busy threads, the one that stops them may be late by many seconds.
-      if (stopped_ || rate_ > 0 || now >= counted_from_ + options_.duration) {
+      if (stopped_ || is_hopeless || rate_ > 0 || now >= counted_from_ + options_.duration) {
         if (--in_flight_ == 0) ended_.notify_all();
         return;
       }
@@ -203,7 +218,6 @@ class Lane {
   const LoadOptions options_;
   const std::size_t outstanding_;
   const double rate_;
-  const std::string value_;
   const KeyPicker picker_;
   KeySpace* const keys_;
   Clock::time_point counted_from_;
@@ -235,13 +249,12 @@ void LoadResult::Add(const LoadResult& other) {
 
 Status LoadKeys(Client& client, const LoadOptions& options,
                 const std::function<void(std::uint64_t)>& on_progress) {
-  const std::string value = RandomValue(options.value_bytes, options.seed);
   const std::uint64_t at_once = LoadAtOnce(options.value_bytes);
   for (std::uint64_t key = 0; key < options.keys;) {
     std::vector<Entry> entries;
     for (; entries.size() < at_once && key < options.keys; ++key) {
-      entries.push_back({KeyOf(options, key), value});
-      Stamp(key, &entries.back().value);
+      entries.push_back({KeyOf(options, key), std::string(options.value_bytes, '\0')});
+      FillValue(key, &entries.back().value);
     }
     for (const Result<Version>& written : client.PutMany(entries)) {
       if (!written.ok()) return written.status();
@@ -255,7 +268,7 @@ Result<LoadResult> RunLoad(const ClientOptions& client_options, const LoadOption
                            const std::function<void(const LoadResult&)>& on_interval) {
   KeySpace keys(options.keys);
   std::vector<std::unique_ptr<Lane>> lanes;
-  const std::size_t count = std::min(options.clients, options.outstanding);
+  const std::size_t count = options.clients;
   for (std::size_t i = 0; i < count; ++i) {
     Result<Client> client = Client::Connect(client_options);
     if (!client.ok()) return client.status();

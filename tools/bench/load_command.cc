@@ -52,6 +52,8 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   options.burst = line.Number("burst");
   options.outstanding = line.Number("outstanding");
   options.clients = line.Number("clients");
+  // In a closed loop, the others would have nothing to send.
+  if (options.rate == 0) options.clients = std::min(options.clients, options.outstanding);
   options.keys = line.Number("keys");
   if (line.Has("prefix")) options.prefix = line.Text("prefix");
   options.value_bytes = line.Number("value_bytes");

@@ -119,7 +119,8 @@ std::vector<BenchCommand> LoadCommands() {
         .summary = "Writes all keys, then runs a workload of the Yahoo! Cloud Serving Benchmark.",
         .details =
             "a: half reads, half updates; b: 95 % reads; c: reads; d: reads of what was inserted"
-            " last; e: short scans; f: reads, and read-modify-writes. Most requests are for a few"
+            " last; e: short scans, which end with their shard key of 100 entries; f: reads, and "
+            "read-modify-writes. Most requests are for a few"
             " keys.",
         .flags = ycsb},
        RunLoadCommand},

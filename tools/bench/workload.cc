@@ -60,9 +60,9 @@ std::uint64_t KeyPicker::Pick(std::mt19937_64& random, std::uint64_t keys) const
     case Distribution::kLatest: return keys - 1 - Rank(random) % keys;
     case Distribution::kZipfian: break;
   }
-  // The keys that are asked for most lie anywhere.
+  // The keys that are asked for most lie anywhere, and stay the same while others are inserted.
   const std::uint64_t rank = Rank(random);
-  return Hash64({reinterpret_cast<const char*>(&rank), sizeof(rank)}) % keys;
+  return Hash64({reinterpret_cast<const char*>(&rank), sizeof(rank)}) % std::min(keys, first_keys_);
 }
 
 void KeySpace::EndInsert(std::uint64_t key) {

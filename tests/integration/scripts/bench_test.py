@@ -33,8 +33,11 @@ class BenchTest(unittest.TestCase):
             self.assertFails(cluster, "no request succeeded", "get", "--phase=run")
             cluster.Bench("get", *SHORT, "--phase=load")
             self.assertEqual(cluster.Bench("mixed", *SHORT, "--phase=run")["errors"], {})
-            cluster.Ctl("put", "bench/199", "another value")
-            self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
+            self.assertFails(cluster, "no request succeeded", "put", "--prefix=" + "p" * 1024)
+            self.assertNotEqual(*(cluster.Ctl("get", key)["value_base64"][12:] for key in ("bench/1", "bench/2")))
+            for wrong in ("another value", ""):
+                cluster.Ctl("put", "bench/199", wrong)
+                self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
 
     def test_script(self):
         words = "floods --only=handshakes --rounds=1 --seconds=1 --format=json"

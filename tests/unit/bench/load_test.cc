@@ -48,6 +48,14 @@ TEST(KeyPicker, AZipfianAsksForAFewKeysMostly) {
   EXPECT_LT(Shares(Distribution::kUniform).first, 0.002);
 }
 
+// Else YCSB E asks for all keys alike.
+TEST(KeyPicker, TheSameKeysStayHotWhileOthersAreInserted) {
+  const KeyPicker picker(Distribution::kZipfian, 1000);
+  std::mt19937_64 before(1);
+  std::mt19937_64 after(1);
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(picker.Pick(before, 1000), picker.Pick(after, 1001));
+}
+
 TEST(KeyPicker, TheLatestIsWhatWasInsertedLast) {
   const KeyPicker picker(Distribution::kLatest, 1000);
   std::mt19937_64 random(1);
