@@ -27,12 +27,6 @@ struct BufferList {
   const_iterator last;
 };
 
-void FlushAfter(int turns, const std::shared_ptr<Connection>& connection) {
-  if (turns == 0) return connection->Flush();
-  asio::post(connection->loop()->context(),
-             [turns, connection] { FlushAfter(turns - 1, connection); });
-}
-
 }  // namespace
 
 template <typename Append>
@@ -73,7 +67,7 @@ void Connection::WakeWriter() {
   // more.
   asio::post(loop_->context(), [self = shared_from_this()] {
     const bool gathers = self->io_ != nullptr && self->io_->dialer && !self->carries_heartbeats_;
-    FlushAfter(gathers ? kGatherTurns : 0, self);
+    self->loop_->RunBeforeYield(gathers ? kGatherTurns : 0, [self] { self->Flush(); });
   });
 }
 

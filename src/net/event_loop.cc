@@ -70,6 +70,8 @@ void EventLoop::PostAfterOthers(env::Task task) {
 void EventLoop::YieldThenRun(int yields, MonotonicTime until, env::Task task) {
   asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {
     if (yields == 0 || Now() >= until) return task();
+    // What waits to be sent is what the others need to go on.
+    if (due_before_yield_ > 0) return YieldThenRun(yields, until, std::move(task));
     YieldProcessor();
     // One more turn, so that what has arrived meanwhile is answered before the next.
     asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {

@@ -38,6 +38,18 @@ class EventLoop final : public env::Loop {
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;
   void Cancel(env::TimerId timer) override;
 
+  /// Runs the task so many turns later; 0: now. PostAfterOthers does not give the processor away
+  /// meanwhile. On the loop.
+  template <typename Task>
+  void RunBeforeYield(int turns, Task task) {
+    if (turns == 0) return task();
+    ++due_before_yield_;
+    asio::post(context_, [this, turns, task = std::move(task)]() mutable {
+      --due_before_yield_;
+      RunBeforeYield(turns - 1, std::move(task));
+    });
+  }
+
   /// Lets the running task end, runs no other, and joins the thread. Again: nothing. Not on the
   /// loop.
   void Stop();
@@ -71,6 +83,7 @@ class EventLoop final : public env::Loop {
   /// When wake_ will fire; kForever when it is not set.
   MonotonicTime wake_at_ = kForever;
   env::TimerId last_timer_ = 0;
+  int due_before_yield_ = 0;
   DueTimers due_;
   std::unordered_map<env::TimerId, DueTimers::iterator> timers_;
   std::thread thread_;

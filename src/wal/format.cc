@@ -20,11 +20,6 @@ constexpr std::size_t kBatchChecksumAt = 48;
 constexpr std::size_t kSequenceDigits = 20;
 constexpr std::size_t kHardStateBytes = 12;
 
-template <typename T>
-void StoreLittle(char* at, T value) {
-  for (std::size_t i = 0; i < sizeof(T); ++i) at[i] = static_cast<char>(value >> (8 * i));
-}
-
 Status TooShort() {
   return {Code::kCorruption, "it is too short"};
 }

@@ -152,5 +152,20 @@ TEST(ClocksTest, MonotonicTimeDoesNotGoBack) {
   EXPECT_GT(SystemWallClock().Now().time_since_epoch().count(), 0);
 }
 
+// Decision 0033. Its rounds alone are over after 13 turns.
+TEST(EventLoopThatYields, WaitsForWhatIsToBeSentUpToItsLimitOfTime) {
+  EventLoop loop;
+  Mailbox<bool> in_order;
+  bool is_sent = false;
+  RunOn(&loop, [&] {
+    loop.RunBeforeYield(30, [&] { is_sent = true; });
+    loop.PostAfterOthers([&, limit = loop.Now() + std::chrono::milliseconds(2)] {
+      in_order.Put(is_sent || loop.Now() >= limit);
+    });
+  });
+  EXPECT_EQ(in_order.Next(), true);
+  loop.Stop();
+}
+
 }  // namespace
 }  // namespace ringfort::net
