@@ -97,7 +97,8 @@ void RowCache::Writing::NoteKnown() {
   // Only the last of each key: readers take no lock, and would see the others.
   const auto key_of = [this](std::size_t i) -> std::string_view { return mutations_[i].key; };
   std::ranges::sort(known_, std::greater(), [&](std::size_t i) { return std::pair(key_of(i), i); });
-  known_.erase(std::ranges::unique(known_, {}, key_of).begin(), known_.end());
+  const auto is_same = [&](std::size_t a, std::size_t b) { return key_of(a) == key_of(b); };
+  known_.erase(std::unique(known_.begin(), known_.end(), is_same), known_.end());
 }
 
 RowCache::Writing::~Writing() {
