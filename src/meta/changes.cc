@@ -146,14 +146,14 @@ Result<Change> Leave(const State& state, const proto::ChangeNode& request, const
     }
     Substitute(&next, node->id, other, stages);
   }
+  const bool accepted = request.accept_fewer_copies();
   if (node->state == NodeState::kActive) {
-    const bool accepted = request.accept_fewer_copies();
     if (Status status = CheckLeave(state, node->id, accepted, unresponsive); !status.ok())
       return status;
   }
   node->state = NodeState::kDraining;
   node->removing = node->removing || removes;
-  Replan(&next, stages);
+  Replan(&next, stages, accepted);
   std::string event = Name(NodeId(request.node()));
   switch (request.kind()) {
     case proto::ChangeNode::REPLACE:

@@ -328,6 +328,8 @@ void MetaPrimary::Write(const State* before, State next, const std::string& who,
     Load();  // Perhaps there is room by now.
     return done(refused_session_);
   }
+  // The pages that are still to be read would show the write, and the others would not.
+  if (loading_) return done(NotReady());
   writing_ = true;
   std::vector<EntryChange> event_entries;
   for (const std::string& what : events) {

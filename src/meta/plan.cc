@@ -29,6 +29,12 @@ ring::MoveCause CauseOf(const ring::ClusterMap& map, ShardId shard, const Nodes&
   return cause;
 }
 
+// A replacement stays one: an operator has named it.
+bool IsStronger(ring::MoveCause cause, ring::MoveCause than) {
+  return than == ring::MoveCause::kBalance ||
+         (than == ring::MoveCause::kDrain && cause == ring::MoveCause::kRepair);
+}
+
 void SetTarget(ring::ClusterMap* map, ShardId shard, Nodes to) {
   Nodes& place = shard == map->meta_shard() ? map->meta : map->placement[shard.value()];
   if (IsSameSet(place, to)) {
@@ -37,11 +43,9 @@ void SetTarget(ring::ClusterMap* map, ShardId shard, Nodes to) {
     return;
   }
   const auto [move, added] = map->moves.try_emplace(shard);
-  if (!added && IsSameSet(move->second.to, to)) {
-    move->second.to = std::move(to);
-    return;
-  }
-  move->second.cause = CauseOf(*map, shard, place, to);
+  const ring::MoveCause cause = CauseOf(*map, shard, place, to);
+  const bool goes_on = !added && IsSameSet(move->second.to, to);
+  if (!goes_on || IsStronger(cause, move->second.cause)) move->second.cause = cause;
   move->second.to = std::move(to);
 }
 
@@ -50,6 +54,17 @@ void KeepLost(const ring::ClusterMap& map, const Nodes& from, std::size_t wanted
     if (to->size() >= wanted) return;
     const ring::NodeInfo* node = map.FindNode(id);
     const bool stays = node != nullptr && node->lost && node->state == ring::NodeState::kActive;
+    if (stays && !Contains(*to, id)) to->push_back(id);
+  }
+}
+
+// The drain was accepted when there were nodes enough. It goes on when there are again.
+void KeepDrained(const ring::ClusterMap& map, ShardId shard, Nodes* to) {
+  const std::size_t wanted = std::min<std::size_t>(map.replicas, map.TargetOf(shard).size());
+  for (const NodeId id : map.PlaceOf(shard)) {
+    if (to->size() >= wanted) return;
+    const ring::NodeInfo* node = map.FindNode(id);
+    const bool stays = node != nullptr && !node->lost && node->state == ring::NodeState::kDraining;
     if (stays && !Contains(*to, id)) to->push_back(id);
   }
 }
@@ -95,18 +110,23 @@ Nodes PlanVoters(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>&
     const bool stays = AllTake(map, {id}) && !Contains(next, id);
     if (stays && next.size() < least) next.push_back(id);
   }
+  for (const ring::NodeInfo& node : takers) {
+    if (next.size() < least && !Contains(next, node.id)) next.push_back(node.id);
+  }
   KeepLost(map, voters, least, &next);
   return next;
 }
 
 // By shard, the meta group last; so is `start`.
 std::vector<Nodes> PlanFrom(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>& takers,
-                            std::vector<Nodes> start) {
+                            std::vector<Nodes> start, bool accept_fewer_copies) {
   Nodes voters = PlanVoters(map, takers, start.back());
   start.pop_back();
   std::vector<Nodes> planned = ring::Replan(takers, start, map.replicas);
   for (std::size_t shard = 0; shard < start.size(); ++shard) {
     KeepLost(map, start[shard], map.replicas, &planned[shard]);
+    if (accept_fewer_copies) continue;
+    KeepDrained(map, ShardId(static_cast<std::uint32_t>(shard)), &planned[shard]);
   }
   planned.push_back(std::move(voters));
   return planned;
@@ -120,7 +140,7 @@ std::size_t CountCopies(const std::vector<Nodes>& from, const std::vector<Nodes>
 
 }  // namespace
 
-void Replan(State* state, const MoveStages& stages) {
+void Replan(State* state, const MoveStages& stages, bool accept_fewer_copies) {
   ring::ClusterMap& map = state->map;
   const std::vector<ring::NodeInfo> takers = Takers(map);
   if (takers.empty()) return;
@@ -130,9 +150,9 @@ void Replan(State* state, const MoveStages& stages) {
     standing.push_back(StandsOn(map, shard, stages));
     targets.push_back(map.TargetOf(shard));
   }
-  std::vector<Nodes> planned = PlanFrom(map, takers, targets);
+  std::vector<Nodes> planned = PlanFrom(map, takers, targets, accept_fewer_copies);
   if (standing != targets) {
-    std::vector<Nodes> anew = PlanFrom(map, takers, standing);
+    std::vector<Nodes> anew = PlanFrom(map, takers, standing, accept_fewer_copies);
     if (CountCopies(standing, anew) < CountCopies(standing, planned)) planned = std::move(anew);
   }
   for (ShardId shard; shard <= map.meta_shard(); ++shard) {

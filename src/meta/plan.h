@@ -21,9 +21,10 @@ namespace ringfort::meta {
 /// as much. So a move that has not begun is taken back for nothing once its reason is over; one
 /// that has begun goes on, or goes back when its reason is over or its new nodes take no replicas
 /// any more. Copies on lost nodes are given up only where another node takes their place: without
-/// one they would only be fewer. The meta group's voters follow ring/meta_voters.h. Nothing changes
+/// one they would only be fewer. So are those on nodes that are drained, unless an operator has
+/// said `accept_fewer_copies`. The meta group's voters follow ring/meta_voters.h. Nothing changes
 /// while no node takes replicas. Pure.
-void Replan(State* state, const MoveStages& stages);
+void Replan(State* state, const MoveStages& stages, bool accept_fewer_copies = false);
 
 /// Every place of `from` becomes `to`'s, where that has no replica of the shard yet.
 void Substitute(State* state, NodeId from, NodeId to, const MoveStages& stages);

@@ -252,14 +252,14 @@ class Round {
       const std::size_t healthy = news == nullptr ? 0 : reports_.HealthyVoters(*news, now_).size();
       order.emplace_back(!begun, urgency, urgency == 0 ? healthy : 0, shard);
       steps_.moves[shard].begun = begun;
-      if (begun) Occupy(news, move);
+      if (begun && LedNow(shard) != nullptr) Occupy(news, move);
     }
     std::ranges::sort(order);
     std::string done;
     std::size_t count = 0;
     for (const auto& [waits, urgency, healthy, shard] : order) {
       Progress* progress = &steps_.moves[shard];
-      const LastShardReport* news = reports_.Of(shard);
+      const LastShardReport* news = LedNow(shard);
       if (news == nullptr) {
         progress->stuck = "no node says that it leads the shard (see ringfortctl doctor)";
         continue;
@@ -274,6 +274,12 @@ class Round {
     }
     if (count > kNamesMax) done += " and " + std::to_string(count - kNamesMax) + " more";
     if (!done.empty()) Event("moved: " + done);
+  }
+
+  // What a dead node said last is no ground for a step, and holds nobody's turn.
+  [[nodiscard]] const LastShardReport* LedNow(ShardId shard) const {
+    const LastShardReport* news = reports_.Of(shard);
+    return news != nullptr && reports_.IsAlive(news->primary, now_) ? news : nullptr;
   }
 
   // A move fills its new nodes, from the shard's primary.
@@ -395,10 +401,13 @@ class Round {
       const LastNodeReport* leads_now = reports_.Of(news.primary);
       const storage::DiskRoom worst =
           leads_now == nullptr ? storage::DiskRoom::kEnough : leads_now->room;
+      const bool fresh_may_lead =
+          std::ranges::any_of(fresh, [&](NodeId node) { return MayLead(node, worst); });
       bool waits = false;
       for (const NodeId node : move.to) {
         if (!Contains(healthy, node)) continue;
-        waits = true;
+        // Not for room on a disk: the moves that would make it wait for this one.
+        waits = waits || !fresh_may_lead || !MayLead(node, storage::DiskRoom::kExhausted);
         if (!MayLead(node, worst)) continue;
         progress->stage = "handing the role over";
         Give(shard, news, TransferTo{node});

@@ -124,6 +124,8 @@ class LoadSpread {
     for (const Shard shard : led_[from]) {
       if (!Holds(to, shard)) continue;
       const auto load = static_cast<double>(load_[shard]);
+      // No shift gains more than its load. So few shards are tried against all others.
+      if (load <= kWorthwhile * std::min(shares_[from], shares_[to])) continue;
       if (alone) visit(Shift{from, to, shard, {}}, load);
       for (const Shard back : backs) {
         if (load_[back] >= load_[shard]) continue;

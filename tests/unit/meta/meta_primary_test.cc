@@ -308,6 +308,21 @@ TEST_F(MetaPrimaryTest, OnFullDisksTheMapIsStillReadAndWrittenOnceThereIsRoom) {
   EXPECT_EQ(Stored()->map.FindNode(NodeId(1))->weight, 3U);
 }
 
+TEST_F(MetaPrimaryTest, NothingIsWrittenBetweenThePagesOfAMapThatIsReadAgain) {
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  is_full_ = true;
+  LeadAgain(7);
+  loop_.Pass(1s);
+  AnswerAll();
+  is_full_ = false;
+  Weigh(1, 3);      // This asks for a session again.
+  Answer(Take(0));  // It is there, and the first page is read.
+  Weigh(1, 3);
+  AnswerAll();
+  EXPECT_EQ(maps_.back(), Stored()->map);
+}
+
 TEST_F(MetaPrimaryTest, TransfersSpeakOfTheMetaGroupByItsName) {
   meta_->OnLeads(Term(5));
   AnswerAll();

@@ -55,6 +55,40 @@ TEST_F(PlanTest, ADrainThatIsTakenBackBeforeItBeginsCostsNothing) {
   EXPECT_EQ(cluster_.ReplicasOn(NodeId(4)), 12U);
 }
 
+// The removal was accepted because three nodes were left.
+TEST_F(PlanTest, ARemovalWaitsWhileTheLossOfAnotherNodeLeavesTooFew) {
+  cluster_.state.paused = true;
+  Change(proto::ChangeNode::REMOVE, 3);
+  cluster_.Kill(NodeId(4));
+  while (!cluster_.state.map.FindNode(NodeId(4))->lost) cluster_.Step();
+  cluster_.state.paused = false;
+  Run(std::chrono::seconds(120));
+  for (std::size_t i = 0; i < 16; ++i) EXPECT_EQ(cluster_.shards[i].members.voters.size(), 3U) << i;
+  cluster_.Join();
+  Run(std::chrono::seconds(120));
+  EXPECT_EQ(cluster_.ReplicasOn(NodeId(3)), 0U);
+  ExpectNothingWrong();
+}
+
+TEST_F(PlanTest, AMoveForBalanceThatHasBecomeADrainIsNotCancelled) {
+  cluster_.state.paused = true;
+  cluster_.Join();
+  Run(std::chrono::seconds(2));
+  Change(proto::ChangeNode::REMOVE, 4);
+  cluster_.state = Rebalance(cluster_.state, proto::Rebalance::CANCEL, cluster_.stages())->next;
+  cluster_.state.paused = false;
+  Run(std::chrono::seconds(120));
+  EXPECT_EQ(cluster_.ReplicasOn(NodeId(4)), 0U);
+}
+
+TEST(Plan, TheMapKeepsTwoCopiesWhereTwoOfItsVotersLeaveAtOnce) {
+  PretendCluster cluster(4, 16, 2, 1);
+  ASSERT_TRUE(cluster.Settle());
+  ASSERT_TRUE(cluster.Change(proto::ChangeNode::REMOVE, NodeId(1)).ok());
+  ASSERT_TRUE(cluster.Change(proto::ChangeNode::REMOVE, NodeId(2)).ok());
+  EXPECT_EQ(cluster.state.map.TargetOf(cluster.state.map.meta_shard()).size(), 2U);
+}
+
 // The copies are still where they were; what was sent elsewhere is given up.
 TEST_F(PlanTest, ADrainThatIsTakenBackWhileItCopiesGoesBack) {
   Change(proto::ChangeNode::DRAIN, 4);

@@ -353,5 +353,30 @@ TEST(ReportsTest, AnOlderEpochIsNotHeardOf) {
   EXPECT_EQ(take(4, 8, 2), NodeId(4));
 }
 
+TEST_F(ReconcilerTest, ShardsWithoutAMajorityHoldUpNoRepair) {
+  PretendCluster cluster(5, 64, 3, 1);
+  Run(&cluster, std::chrono::seconds(2));
+  cluster.Kill(NodeId(4));
+  cluster.Kill(NodeId(5));
+  Run(&cluster, std::chrono::seconds(300));
+  ASSERT_TRUE(Node(cluster, NodeId(4)).lost);
+  for (const auto& shard : cluster.shards) {
+    if (shard.primary == NodeId()) continue;
+    EXPECT_EQ(cluster.HealthyVoters(shard), 3U);
+  }
+  ExpectNothingWrong(cluster);
+}
+
+TEST_F(ReconcilerTest, TwoFullDisksOfThreeMoveOntoAnEmptyOne) {
+  PretendCluster cluster(3, 16, 3, 1);
+  for (const std::uint32_t id : {2U, 3U}) cluster.nodes[NodeId(id)].room = storage::DiskRoom::kFull;
+  for (auto& shard : cluster.shards) shard.primary = NodeId(1);  // The full ones have handed over.
+  const NodeId fourth = cluster.Join();
+  Run(&cluster, std::chrono::seconds(60));
+  EXPECT_TRUE(cluster.state.map.moves.empty());
+  EXPECT_EQ(cluster.ReplicasOn(fourth), 12U);
+  ExpectNothingWrong(cluster);
+}
+
 }  // namespace
 }  // namespace ringfort::meta

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "ring/placement.h"
+#include "ring/primary_load.h"
 #include "ring/replan.h"
 #include "tests/unit/as_users_run_it.h"
 #include "tests/unit/ring/placement_checks.h"
@@ -69,6 +70,20 @@ TEST_F(ReplanSpeed, AThousandNodesAndAllShards) {
   const Placement without = Timed("one leaves", placed);
   case_.nodes.push_back(last);
   Timed("one joins", without);
+}
+
+// No shift helps there, so the search is made again and again, on the loop of the heartbeats.
+TEST(EvenOutLoadSpeed, OneHotShardAmongMany) {
+  constexpr std::uint32_t kShards = 65536;
+  const std::vector<NodeInfo> nodes = {
+      {NodeId(1), "", "a", 1}, {NodeId(2), "", "b", 1}, {NodeId(3), "", "c", 1}};
+  const auto placement = FirstPlacement(nodes, kShards, 3);
+  std::vector<std::uint64_t> load(kShards);
+  for (std::size_t shard = 0; shard < kShards; ++shard) load[shard] = shard % 100;
+  load[0] = 1'000'000'000;
+  const double start = CpuSeconds();
+  EXPECT_TRUE(EvenOutLoad(nodes, placement, load, 4).empty());
+  EXPECT_LT(CpuSeconds() - start, kAsUsersRunIt ? 1 : 20);
 }
 
 }  // namespace
