@@ -22,9 +22,9 @@ class ShardClock {
  public:
   /// `day` is as of `now`. A later one would put this clock ahead for good.
   ShardTime Read(MonotonicTime now, const TimeOfDay& day) {
-    const bool is_first = time_ == ShardTime();
     GoOn(now);
-    if (day.agreed || is_first) time_ = std::max(time_, day.time);
+    if (day.agreed || !is_set_) time_ = std::max(time_, day.time);
+    is_set_ = true;
     return time_;
   }
 
@@ -32,6 +32,7 @@ class ShardClock {
   void Raise(MonotonicTime now, ShardTime to) {
     GoOn(now);
     time_ = std::max(time_, to);
+    is_set_ = is_set_ || to != ShardTime();
   }
 
  private:
@@ -47,6 +48,8 @@ class ShardClock {
   /// As of `looked_at_`.
   ShardTime time_;
   MonotonicTime looked_at_ = kNever;
+  /// By a time of day, or by the log. Until then `time_` is only how long this clock has run.
+  bool is_set_ = false;
 };
 
 }  // namespace ringfort::replica

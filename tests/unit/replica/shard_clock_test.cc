@@ -34,5 +34,13 @@ TEST(ShardClock, CountsNoTimeTwice) {
   EXPECT_EQ(clock.Read(kStart + 11s, kNobodyKnows), ShardTime(12'000'000));
 }
 
+// As the replica of a new shard does: when it is made, and when it applies its first entry.
+TEST(ShardClock, ALogWithoutATimeDoesNotSetIt) {
+  ShardClock clock;
+  clock.Raise(kStart, ShardTime());
+  clock.Raise(kStart + 400ms, ShardTime());
+  EXPECT_EQ(clock.Read(kStart + 1s, kNobodyKnows), kNobodyKnows.time);
+}
+
 }  // namespace
 }  // namespace ringfort::replica
