@@ -54,6 +54,8 @@ struct PeerAddress {
   std::string address;
   /// Another place, tried when it is not there; may be empty.
   std::string or_else = {};
+  /// It is not in the map, and is dialed to be asked for one: it cannot refuse this node.
+  bool is_stranger = false;
 };
 
 /// What the transport tells its owner. All calls come on the node's control loop (its first).

@@ -92,11 +92,14 @@ void PeerDial::TakeGoodbye(const wire::Frame& frame) {
     // It is shutting down, or has heard of a newer dial, which is no refusal: what comes next on
     // its port is news.
     connection_->Close({Code::kUnavailable, "the peer closed the link: " + why.message()});
-  } else {
+    return;
+  }
+  // These two end this node: a certificate of somebody else is not enough for that.
+  if (CheckShownNode(*connection_, owner_->Local().cluster_name, target_.node).ok()) {
     if (why.code() == kOldCopy) owner_->OnDialOldCopy(why.message());
     if (why.code() == kTwin) owner_->OnDialTwin(why.message());
-    Reject(why);
   }
+  Reject(why);
 }
 
 void PeerDial::TakeChallenge(const wire::Frame& frame) {

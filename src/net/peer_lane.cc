@@ -190,7 +190,7 @@ void PeerLane::OnDialEnded(PeerDial* dial, const CloseReason& reason) {
                                      reason.status.code() == Code::kUnavailable);
   if (!in_order) Report(ended->address(), reason);
   if (!was_link && trust().unproved_peers && FailsAtHandshake(reason)) plainly_ = !plainly_;
-  const bool elsewhere = !was_link && places_->Failed(ended->address());
+  const bool elsewhere = (!was_link || ended->rejected()) && places_->Failed(ended->address());
   rejected_ = rejected_ && !elsewhere;
   if (ended->rejected() && !elsewhere) {
     rejected_ = true;

@@ -18,8 +18,8 @@ constexpr std::size_t kLivenessOutboxBytesMax = std::size_t{4} << 20;
 /// connections that pose as nodes can take; the oldest makes room.
 constexpr std::size_t kUnknownPeersMax = 64;
 
-/// A peer whose messages came so lately, on a connection that is still open, is up. Longer than the
-/// pause between two heartbeats, and short beside an election.
+/// A peer whose messages came so lately, on a connection that is still open, is up; so is one whose
+/// messages came within two heartbeats. Short beside an election.
 constexpr Duration kHeardMoment = std::chrono::milliseconds(200);
 
 /// A process that was heard so lately is up, and another of its node is refused. Longer than any
@@ -132,6 +132,10 @@ void PeerLinks::SetPeers(std::vector<env::PeerAddress> peers) {
     }
   }
   for (const auto& [node, address] : or_else) peers_.at(node).places->Hear(address);
+  for (const env::PeerAddress& peer : peers) {
+    const auto dialed = peers_.find(peer.node);
+    if (dialed != peers_.end()) dialed->second.is_stranger = peer.is_stranger;
+  }
 }
 
 void PeerLinks::AddPeer(NodeId node, Address address) {
@@ -242,6 +246,13 @@ Status PeerLinks::See(const env::PeerIdentity& peer, const env::Lineage& lineage
   if (!is_there && HasTwin(peer)) return Twin(peer.node);
   const BootLedger::Sighting sighting = ledger_.See(peer, lineage);
   if (Status status = Judge(peer, sighting); !status.ok()) return status;
+  Supersede(peer);
+  if (sighting.is_new && known != peers_.end()) known->second.places->OnNewProcess();
+  if (sighting.gone) hooks_.events->OnProcessDown(*sighting.gone);
+  return Status::Ok();
+}
+
+void PeerLinks::Supersede(const env::PeerIdentity& peer) {
   std::vector<env::Lane> unheard;
   {
     const std::lock_guard lock(mutex_);
@@ -252,9 +263,6 @@ Status PeerLinks::See(const env::PeerIdentity& peer, const env::Lineage& lineage
       other->Close({Code::kCancelled, "another process of this node has shown itself"});
     }
   }
-  if (sighting.is_new && known != peers_.end()) known->second.places->OnNewProcess();
-  if (sighting.gone) hooks_.events->OnProcessDown(*sighting.gone);
-  return Status::Ok();
 }
 
 // Only who has answered at the node's address can stand in another's way: anybody may say that he
@@ -312,6 +320,7 @@ Result<PeerGate::Admission> PeerLinks::Admit(const PeerHello& hello,
     return Status(Code::kCancelled, "another process answers at that node's address; it is asked");
   }
   TakeUnknownPeer(node);
+  Supersede(hello.peer);
   std::optional<Admission> admission;
   {
     const std::lock_guard lock(mutex_);
@@ -402,7 +411,17 @@ void PeerLinks::OnLaneDown(NodeId node, env::Lane lane) {
   }
 }
 
+bool PeerLinks::IsMember(NodeId node) const {
+  const auto found = peers_.find(node);
+  return found != peers_.end() && !found->second.is_stranger;
+}
+
+void PeerLinks::OnLaneOldCopy(NodeId node, const std::string& why) {
+  if (IsMember(node)) hooks_.events->OnOldCopy(node, why);
+}
+
 void PeerLinks::OnLaneTwin(NodeId node, const std::string& why) {
+  if (!IsMember(node)) return;
   const MonotonicTime now = loop_->Now();
   auto& [since, last] = twins_.try_emplace(node, now, now).first->second;
   if (now - last > kTwinMoment) since = now;  // That one has ended long ago.
@@ -416,9 +435,10 @@ void PeerLinks::OnLaneRefused(NodeId node, const Address& address) {
   const auto known = peers_.find(node);
   if (known != peers_.end() && !known->second.places->IsHome(address)) return;
   // It is asked again in a moment: by then the connections of a process that has ended have, too.
+  const Duration moment = std::max(kHeardMoment, 2 * hooks_.heartbeat_interval);
   {
     const std::lock_guard lock(mutex_);
-    if (dials_.HeardSince(node, loop_->Now() - kHeardMoment)) return;
+    if (dials_.HeardSince(node, loop_->Now() - moment)) return;
   }
   if (const auto gone = ledger_.Refused(node)) hooks_.events->OnProcessDown(*gone);
 }

@@ -57,6 +57,8 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
     std::map<NodeId, Address> via = {};
     /// What nodes prove to each other.
     Trust trust = {};
+    /// The pause between two heartbeats of a peer.
+    Duration heartbeat_interval{0};
   };
 
   /// `seed` shifts the pauses between dials; nodes should differ in it. Outlived by `control_loop`.
@@ -103,6 +105,7 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
   struct Peer {
     std::shared_ptr<PeerPlaces> places;
     std::array<std::shared_ptr<PeerLane>, kLanes> lanes;
+    bool is_stranger = false;
   };
   struct Link {
     std::shared_ptr<Connection> connection;
@@ -116,9 +119,7 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
   Status OnLaneUp(env::Lane lane, const PeerDial& dial) override;
   void OnLaneDown(NodeId node, env::Lane lane) override;
   void OnLaneRefused(NodeId node, const Address& address) override;
-  void OnLaneOldCopy(NodeId node, const std::string& why) override {
-    hooks_.events->OnOldCopy(node, why);
-  }
+  void OnLaneOldCopy(NodeId node, const std::string& why) override;
   void OnLaneTwin(NodeId node, const std::string& why) override;
   void OnLaneEvent(const std::string& line) override { hooks_.on_event(line); }
   void AddPeer(NodeId node, Address address);
@@ -133,6 +134,9 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
   /// Who was dialed has said who it is. Not ok: an old copy of a directory, or another process of
   /// its node is up. Says who is gone.
   Status See(const env::PeerIdentity& peer, const env::Lineage& lineage, const Address& address);
+  /// Closes what other processes of that node have dialed: nothing of theirs is heard any more.
+  void Supersede(const env::PeerIdentity& peer);
+  [[nodiscard]] bool IsMember(NodeId node) const;
   /// No connection: there is none.
   [[nodiscard]] Link LinkTo(NodeId node, env::Lane lane);
   /// Says, now and then, that a message is larger than any frame.

@@ -125,9 +125,8 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
     const std::string waited_for = waiting_for_.Get();
     Gather<Part>(
         services_.loops.front(), loops.all(),
-        [&loops, key_bytes, busiest](ShardLoop& loop) {
-          return busiest > 0 ? BusiestOf(loop, busiest)
-                             : ReplicasOf(loop, loops.meta_shard(), key_bytes);
+        [meta = loops.meta_shard(), key_bytes, busiest](ShardLoop& loop) {
+          return busiest > 0 ? BusiestOf(loop, busiest) : ReplicasOf(loop, meta, key_bytes);
         },
         [this, asked, now, waited_for, reply](const std::vector<Part>& parts) {
           proto::NodeStatus replicas;

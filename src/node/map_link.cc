@@ -125,7 +125,7 @@ void MapLink::TellIfRemoved(NodeId node) {
   const MapHolder::Map map = map_.Get();
   const ring::NodeInfo* info = map->FindNode(node);
   if (info == nullptr || info->state != ring::NodeState::kRemoved) return;
-  LinkUnknown(node, info->address);
+  if (!peers_->IsIntroduced(node)) LinkUnknown(node, info->address);
   SendTo(node);
 }
 

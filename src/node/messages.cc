@@ -171,9 +171,10 @@ void Node::OnUnknownPeer(const env::PeerIdentity& from, const proto::PeerMessage
     map_.OnAnswer(from, message.map_answer());
   }
   if (message.has_map_question()) {
-    map_.TellIfRemoved(from.node);
+    // In this order: who has joined again is where it says, not where it was.
     map_.AskUnknown(from.node, MapVersion(message.map_question().newer_than()),
                     message.map_question().address());
+    map_.TellIfRemoved(from.node);
   }
 }
 

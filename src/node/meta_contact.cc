@@ -11,7 +11,7 @@
 namespace ringfort::node {
 namespace {
 
-/// Of a peer that answers no heartbeat for so long, operators hear.
+/// Of a peer that answers no heartbeat for so long, and for three intervals, operators hear.
 constexpr Duration kUnheardMin = std::chrono::seconds(2);
 
 meta::MetaOptions OptionsOf(const NodeOptions& options) {
@@ -140,7 +140,8 @@ void MetaContact::Complete(proto::NodeReport* report) const {
   report->set_map_version(node_.map->Get()->version.value());
   report->set_disk_room(static_cast<std::uint32_t>(node_.disk->room()));
   report->set_disk_free_bytes(node_.disk->free_bytes());
-  for (const NodeId peer : node_.liveness->UnheardPeers(kUnheardMin, control()->Now())) {
+  const Duration unheard_for = std::max(kUnheardMin, 3 * node_.liveness->interval());
+  for (const NodeId peer : node_.liveness->UnheardPeers(unheard_for, control()->Now())) {
     report->add_unheard_peers(peer.value());
   }
   const auto stalled =

@@ -59,11 +59,18 @@ std::uint64_t KnownEpoch(const proto::Identity& identity, ShardId shard, std::ui
   return epoch;
 }
 
-meta::State StateAfter(const meta::State& before, const raft::NewBeginning& beginning) {
-  meta::State after = before;
+/// `known`: the node's newest map. A copy that lags, or is void, has an older one.
+meta::State StateAfter(const MetaRecovery& plan, const ring::ClusterMap& known) {
+  meta::State after = plan.state;
   ring::ClusterMap& map = after.map;
-  map.version = map.version + kMapVersionLeap;
-  map.epochs[map.meta_shard()] = beginning.base.members.epoch;
+  const std::uint64_t epoch = plan.beginning.base.members.epoch;
+  const std::uint64_t leaps = raft::EpochCount(epoch) - raft::EpochCount(plan.copy.members.epoch);
+  map.version = std::max(map.version + leaps * kMapVersionLeap, known.version + kMapVersionLeap);
+  map.epochs[map.meta_shard()] = epoch;
+  if (map.feature_level < known.feature_level) {
+    map.feature_level = known.feature_level;
+    map.feature_release = known.feature_release;
+  }
   if (map.feature_level < features::kRecovery) {
     map.feature_level = features::kRecovery;
     map.feature_release = features::ReleaseOf(features::kRecovery);
@@ -170,8 +177,10 @@ Status ForgetPlan(const MetaRecovery& plan, const StoppedNode& node) {
 }
 
 Status BeginMetaAnew(const MetaRecovery& plan, const StoppedNode& node, std::uint64_t at_unix_ms) {
+  const auto known = NewestMap(node.identity);
+  if (!known.ok()) return known.status();
   node.log->SetFeatureLevel(features::kRecovery);
-  const meta::State after = StateAfter(plan.state, plan.beginning);
+  const meta::State after = StateAfter(plan, *known);
   Status status = WriteState(plan, after, at_unix_ms, node);
   if (!status.ok()) return status;
   // The old data are kept before the log names the new ones, and what follows from them comes last.

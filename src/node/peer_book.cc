@@ -68,7 +68,9 @@ PeerBook::Links PeerBook::LinksBy(const ring::ClusterMap& map, NodeId self) {
     if (unknown.empty() || unknown.mapped().address != node.address) continue;
     if (unknown.mapped().shown) links.met.push_back(*unknown.mapped().shown);
   }
-  for (const auto& [node, unknown] : unknown_) links.addresses.push_back({node, unknown.address});
+  for (const auto& [node, unknown] : unknown_) {
+    links.addresses.push_back({.node = node, .address = unknown.address, .is_stranger = true});
+  }
   return links;
 }
 

@@ -35,6 +35,7 @@ class PeerBook {
 
   /// True: it is one more. A few at a time.
   bool Introduce(NodeId node, const std::string& address);
+  [[nodiscard]] bool IsIntroduced(NodeId node) const { return unknown_.contains(node); }
   /// True: it was one.
   bool Forget(NodeId node) { return unknown_.erase(node) > 0; }
   /// The link to it shows who it is. False: it is none of them.

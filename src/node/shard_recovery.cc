@@ -259,6 +259,10 @@ void ShardRecovery::Start(const BeginningPtr& beginning) {
                Effect::kNotApplied)));
   }
   beginning_.insert(shard);
+  // Another node has begun it anew since the copies were described.
+  if (replicas_->epochs().Of(shard) > beginning->copy.known_epoch) {
+    return GiveUp(beginning, Changed());
+  }
   if (const VoidReplica* left = replicas_->voids().Find(shard); left != nullptr) {
     beginning->from = {shard, left->generation};
     return MakeNewData(beginning);

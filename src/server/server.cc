@@ -299,7 +299,8 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   links_ = std::make_unique<net::PeerLinks>(
       loops.front(),
       net::PeerLinks::Hooks{identity, late_events_.get(), event, StopAtOnce,
-                            flags_.memory.peer_outbox_bytes, flags_.peer_via, trust_},
+                            flags_.memory.peer_outbox_bytes, flags_.peer_via, trust_,
+                            flags_.heartbeat_interval},
       dir_->incarnation().low);
   for (const env::PeerIdentity& seen : node::SeenLives::Stored(dir_->identity())) {
     links_->Remember(seen);

@@ -194,5 +194,44 @@ TEST_F(Recovery, FromOneNodeOfThree) {
   ExpectAll(client);
 }
 
+// Nodes take no map whose version is not above their own.
+TEST_F(Recovery, FromAVoidCopyTheMapIsNewerThanAllThatItsNodeHasSeen) {
+  cluster_.StartAll();
+  {
+    Client client = cluster_.Connect();
+    ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.CaughtUp(client); }));
+  }
+  for (const std::uint32_t node : {1U, 2U, 3U}) cluster_.Kill(node);
+  const auto begin_anew = [&](std::uint32_t node) {
+    const auto [code, said] = RecoverMeta(node, false);
+    EXPECT_EQ(code, 0) << said;
+    cluster_.Start(node);
+  };
+  const auto change_map = [&](std::uint32_t weight) {
+    Client client = cluster_.Connect();
+    Result<PlanView> plan = Status(Code::kUnavailable, "not asked");
+    EXPECT_TRUE(Eventually(seconds(30), [&] {
+      plan = client.ChangeNode({.kind = NodeChange::Kind::kSetWeight, .node = 2, .weight = weight},
+                               {.timeout = seconds(2)});
+      return plan.ok();
+    })) << plan.status().ToString();
+    return plan.ok() ? plan->map_version : 0;
+  };
+  begin_anew(1);
+  std::uint64_t seen = 0;
+  for (std::uint32_t weight = 2; weight < 10; ++weight) seen = change_map(weight);
+  cluster_.Start(3);
+  {
+    Client client = cluster_.Connect();
+    ASSERT_TRUE(Eventually(seconds(30), [&] {
+      auto status = client.NodeStatus(3, {.timeout = seconds(2)});
+      return status.ok() && !status->void_copies.empty();
+    })) << cluster_.Output(3);
+  }
+  for (const std::uint32_t node : {1U, 3U}) cluster_.Kill(node);
+  begin_anew(3);
+  EXPECT_GT(change_map(11), seen);
+}
+
 }  // namespace
 }  // namespace ringfort::integration

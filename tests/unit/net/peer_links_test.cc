@@ -9,6 +9,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <thread>
 #include <variant>
 #include <vector>
 
@@ -70,7 +71,8 @@ class TestNode {
  public:
   TestNode(std::uint32_t id, std::uint64_t boot, std::uint16_t port = 0,
            const std::string& cluster = "local", env::Lineage lineage = {},
-           const std::vector<env::PeerIdentity>& seen = {}, std::map<NodeId, Address> via = {})
+           const std::vector<env::PeerIdentity>& seen = {}, std::map<NodeId, Address> via = {},
+           Duration heartbeat_interval = {})
       : identity_{cluster, {}, {NodeId(id), Incarnation{id, 1}, BootNumber(boot)}, id == 1} {
     identity_.lineage = std::move(lineage);
     if (!identity_.lineage.empty()) identity_.self.nonce = identity_.lineage.back().nonce;
@@ -78,6 +80,7 @@ class TestNode {
     const auto on_event = [this](const std::string& line) { lines.Put(line); };
     PeerLinks::Hooks links{identity, &events, on_event};
     links.via = std::move(via);
+    links.heartbeat_interval = heartbeat_interval;
     links_ = std::make_unique<PeerLinks>(&control_, std::move(links), id);
     for (const env::PeerIdentity& peer : seen) links_->Remember(peer);
     ListenerHooks hooks;
@@ -97,9 +100,9 @@ class TestNode {
     links_.reset();
   }
 
-  void Know(std::uint32_t node, std::uint16_t port) {
+  void Know(std::uint32_t node, std::uint16_t port, bool is_stranger = false) {
     RunOn(&control_, [&] {
-      links_->SetPeers({{NodeId(node), "127.0.0.1:" + std::to_string(port)},
+      links_->SetPeers({{NodeId(node), "127.0.0.1:" + std::to_string(port), "", is_stranger},
                         {identity_.self.node, "127.0.0.1:1"}});
     });
   }
@@ -311,12 +314,13 @@ TEST(PeerLinksTest, AnotherBootInTheAnswerMeansGone) {
 // --- Links that are dialed anew -----------------------------------------------------------------
 
 /// A connection of node 2 to the node, past its hello but for the answer.
-std::unique_ptr<RawSocket> DialAsTwo(TestNode* node, std::uint64_t dial, std::uint64_t boot = 5) {
+std::unique_ptr<RawSocket> DialAsTwo(TestNode* node, std::uint64_t dial, std::uint64_t boot = 5,
+                                     env::Lane lane = env::Lane::kBulk) {
   auto socket = std::make_unique<RawSocket>(node->port());
   socket->WriteFrame(
       wire::FrameType::kHello, 0,
       MakePeerHello({"local", {}, {NodeId(2), Incarnation{2, 1}, BootNumber(boot)}, false},
-                    NodeId(1), env::Lane::kBulk, env::DialNumber(dial)));
+                    NodeId(1), lane, env::DialNumber(dial)));
   return socket;
 }
 
@@ -524,8 +528,8 @@ TEST(PeerLinksTest, AConnectionThatGetsNoHelloIsKeptWithOneMoreASecond) {
 }
 
 // What refuses stands on the way: the peer itself is heard.
-TEST(PeerLinksTest, ARefusalBesideALinkThatIsHeardIsNotGone) {
-  TestNode one(1, 1);
+void ExpectNotGoneWhileHeard(Duration heartbeat_interval) {
+  TestNode one(1, 1, 0, "local", {}, {}, {}, heartbeat_interval);
   FakePeer peer;
   one.Know(2, peer.port());
   peer.Accept(7);
@@ -541,9 +545,25 @@ TEST(PeerLinksTest, ARefusalBesideALinkThatIsHeardIsNotGone) {
   for (const auto end = Clock() + std::chrono::milliseconds(600); Clock() < end;) {
     Say(heard.get(), "alive");
     ASSERT_EQ(*one.events.seen.Next(), "message 2 bulk alive");
+    std::this_thread::sleep_for(heartbeat_interval);
   }
   heard->Reset();
   EXPECT_EQ(NextNews(&one), "gone 2 boot 7");
+}
+
+TEST(PeerLinksTest, ARefusalBesideALinkThatIsHeardIsNotGone) {
+  ExpectNotGoneWhileHeard(Duration(0));
+  ExpectNotGoneWhileHeard(std::chrono::milliseconds(500));
+}
+
+// Else it would stay open, and nothing that it carries would be heard.
+TEST(PeerLinksTest, AHelloOfAnotherProcessClosesTheOtherLaneToo) {
+  TestNode one(1, 1);
+  const auto bulk = DialAsTwo(&one, 1, 6);
+  ASSERT_TRUE(ReadsReply(bulk.get()));
+  const auto late = DialAsTwo(&one, 9, 5, env::Lane::kLiveness);
+  ASSERT_TRUE(ReadsReply(late.get()));
+  EXPECT_TRUE(Eventually([&] { return !bulk->IsOpen(); }));
 }
 
 // --- Links to who is not there ------------------------------------------------------------------
@@ -569,6 +589,27 @@ TEST(PeerLinksTest, AnOldCopyIsRefusedAndToldByAPeerThatRemembers) {
   one.Know(2, two.port());
   EXPECT_NE(one.lines.Next()->find("old copy"), std::string::npos);
   EXPECT_FALSE(one.Send(2, env::Lane::kBulk, "nothing"));
+}
+
+// Anybody can have itself dialed, by saying that it has a newer map.
+TEST(PeerLinksTest, AStrangerCannotCallThisNodeAnOldCopy) {
+  TestNode one(1, 9, 0, "local", {}, {Seen(2, 5, 77)});
+  TestNode two(2, 5, 0, "local", {{BootNumber(4), 40}, {BootNumber(5), 50}});
+  two.Know(1, one.port(), /*is_stranger=*/true);
+  EXPECT_NE(two.lines.Next()->find("old copy"), std::string::npos);
+  RunOn(two.control(), [&] { two.events.seen.Put("nothing before"); });
+  EXPECT_EQ(NextNews(&two), "nothing before");
+  two.Know(1, one.port());
+  EXPECT_EQ(NextNews(&two).find("old copy by 1"), 0U) << "now the map has it";
+}
+
+TEST(PeerLinksTest, ANodeIsLookedForElsewhereWhenItsOldCopyAnswers) {
+  TestNode one(1, 9, 0, "local", {}, {Seen(2, 5, 77)});
+  TestNode old(2, 5, 0, "local", {{BootNumber(4), 40}, {BootNumber(5), 50}});
+  TestNode real(2, 6, 0, "local", {{BootNumber(5), 77}, {BootNumber(6), 60}});
+  one.AlsoTry(2, real.port());
+  one.Know(2, old.port());
+  EXPECT_TRUE(one.IsLinkedTo(2));
 }
 
 TEST(PeerLinksTest, TheNextStartOfTheSeenOneIsTaken) {

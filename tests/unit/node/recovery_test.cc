@@ -131,6 +131,18 @@ TEST_F(NodeRecovery, IsRefusedWhileANodeCannotSayWhatCopyItHas) {
   EXPECT_EQ(OwnReplica().epoch(), 0U);
 }
 
+// The run: two operators at once. The other's new beginning serves, and this one would void it.
+TEST_F(NodeRecovery, IsRefusedWhenAnotherBeginsTheShardAnewDuringTheSurvey) {
+  peers_know_ = FeatureLevel(1);
+  Start();
+  AskToRecover();
+  process_->loop.RunTasks();
+  HearAll(EpochOfShard0(1));
+  process_->loop.Pass(3s);
+  ASSERT_TRUE(asked_.has_value());
+  EXPECT_THAT(asked_->error().message(), HasSubstr("changed meanwhile"));
+}
+
 TEST_F(NodeRecovery, ANodeThatIsStartingSaysSo) {
   Start();
   Crash();

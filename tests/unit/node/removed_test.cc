@@ -209,5 +209,15 @@ TEST_F(Removed, AMapThatIsNotNewerIsNotSent) {
   EXPECT_THAT(process_->transport.Take(Kind::kMapAnswer), SizeIs(1));
 }
 
+TEST_F(Removed, WhoIsTakenInAgainElsewhereIsDialedThere) {
+  Start();
+  HearMap(Without(3));
+  proto::PeerMessage question = Question(Without(3).version + 1);
+  question.mutable_map_question()->set_address("host-9:1");
+  HearFrom(3, question);
+  EXPECT_THAT(process_->transport.peers,
+              testing::Contains(testing::Field(&env::PeerAddress::address, "host-9:1")));
+}
+
 }  // namespace
 }  // namespace ringfort::node
