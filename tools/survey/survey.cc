@@ -215,6 +215,11 @@ std::string MissingReplicas(const Survey& survey) {
   return missing;
 }
 
+std::chrono::milliseconds TimeForLook(Clock::time_point deadline, std::chrono::milliseconds most) {
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now());
+  return std::max(std::min(left, most), std::chrono::milliseconds(500));
+}
+
 Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
                     std::string (*missing)(const Survey&),
                     const std::function<void(const Survey&)>& progress) {
@@ -222,8 +227,7 @@ Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
   std::optional<Survey> earlier;
   std::string last;
   while (true) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now());
-    const auto timeout = std::clamp(left, std::chrono::milliseconds(1), kPollTimeout);
+    const auto timeout = TimeForLook(deadline, kPollTimeout);
     Result<Survey> survey = Take(client, timeout, earlier ? &*earlier : nullptr);
     if (survey.status().code() == Code::kPermissionDenied) return survey;
     const Code code = survey.ok() ? Code::kConditionFailed : Code::kUnavailable;

@@ -88,6 +88,11 @@ std::string SomeOf(const std::vector<std::string>& items);
 std::string MissingPrimaries(const Survey& survey);
 std::string MissingReplicas(const Survey& survey);
 
+/// How long a look of a wait may take: what is left until `deadline`, but at most `most`, and at
+/// least half a second. A last look that is cut short would blame the cluster.
+std::chrono::milliseconds TimeForLook(std::chrono::steady_clock::time_point deadline,
+                                      std::chrono::milliseconds most);
+
 /// Takes surveys until one misses nothing, or `limit` has passed: then kConditionFailed, with what
 /// is missing. Calls `progress` after each.
 Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,

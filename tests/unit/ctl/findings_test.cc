@@ -255,6 +255,16 @@ TEST(Findings, FewReplicasByChoiceAreNoTrouble) {
   sample.state.replicas = 2;
   for (ShardSummaryView& shard : sample.state.shards) shard.voters = shard.healthy_voters = {1, 2};
   EXPECT_TRUE(sample.Diagnosed().empty());
+  sample.state.shards[4].voters = sample.state.shards[4].healthy_voters = {1};
+  EXPECT_TRUE(sample.Diagnosed().empty()) << "of two nodes, one votes in the meta group";
+}
+
+TEST(Findings, ADamagedCopyOfTheMetaGroupIsCalledSo) {
+  Sample sample;
+  ReplicaView& meta = sample.reports[1].status->meta_replica.emplace();
+  meta.shard = 4;
+  meta.damage = "x";
+  ExpectOne(sample, Severity::kCritical, "the copy of shard meta on node 2 is damaged", "x");
 }
 
 TEST(Findings, FewCopiesThatAreWellAreNobodysFailure) {

@@ -283,8 +283,9 @@ Result<NodeStatusView> Client::NodeStatus(std::uint32_t node, const NodeStatusOp
   return status;
 }
 
-Result<ClusterStateView> Client::ClusterState(const CallOptions& /*options*/) {
+Result<ClusterStateView> Client::ClusterState(const CallOptions& options) {
   const std::lock_guard lock(impl_->cluster.mutex);
+  if (options.timeout < impl_->cluster.state_takes) return Status(Code::kDeadlineExceeded, "late");
   if (!impl_->cluster.failure.ok()) return impl_->cluster.failure;
   std::deque<ClusterStateView>& states = impl_->cluster.states;
   if (states.empty()) return Status(Code::kUnavailable, "the meta group has no primary (start it)");

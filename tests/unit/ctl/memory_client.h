@@ -32,6 +32,8 @@ struct MemoryCluster {
   std::optional<std::map<std::uint32_t, NodeStatusView>> nodes_later;
   /// What the meta group answers, one after the other; the last one again and again.
   std::deque<ClusterStateView> states;
+  /// How long it takes for that: a call with less time fails.
+  std::chrono::milliseconds state_takes{0};
   /// What a change of the cluster is answered, unless `refusal` is not ok.
   PlanView plan;
   Status refusal;

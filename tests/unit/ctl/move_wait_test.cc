@@ -64,6 +64,12 @@ TEST_F(WaitForMovesTest, EndsAtAnInterruptInItsOwnWords) {
             "was ordered goes on by itself; ringfortctl top shows it)");
 }
 
+TEST_F(WaitForMovesTest, TheLastLookHasTimeForItsAnswer) {
+  cluster_->state_takes = std::chrono::milliseconds(100);
+  EXPECT_THAT(Wait(NothingMoves(), {Moving()}, std::chrono::milliseconds(50)).status().message(),
+              HasSubstr("2 moves are not done"));
+}
+
 TEST_F(WaitForMovesTest, FailsWhenMovesWereCancelled) {
   ClusterStateView going_back = Moving();
   going_back.shards[1].replicas = {1, 2, 4};

@@ -243,6 +243,9 @@ TEST_F(OperatorCommands, NodeAddTellsHowToStartIt) {
   EXPECT_THAT(outcome.out,
               HasSubstr("\n  ringfortd --join=10.0.0.1:71,10.0.0.2:71,10.0.0.3:71 --node=4 "
                         "--listen=10.0.0.4:71 '--data_dir=/var/r f' --zone=d --weight=2\n"));
+  EXPECT_THAT(outcome.out, HasSubstr("--cluster_secret=FILE or --insecure"));
+  EXPECT_THAT(Ctl({"node", "add", "--listen=h:1", "--data_dir=d", "--tls=certs/admin"}).out,
+              HasSubstr(" --data_dir=d --tls=DIR\n\nDIR comes from: ringfortctl certs node"));
   const Json json =
       Json::parse(Ctl({"node", "add", "9", "--listen=h:1", "--data_dir=d", "--format=json"}).out);
   EXPECT_EQ(json["node"], 9);
@@ -255,6 +258,8 @@ TEST_F(OperatorCommands, NodeAddRefusesWhatCannotJoin) {
   EXPECT_EQ(Ctl({"node", "add", "--listen=h:1"}).code, 2);
   EXPECT_EQ(Ctl({"node", "add", "--listen=h", "--data_dir=d"}).code, 2);
   EXPECT_EQ(Ctl({"node", "add", "--listen=h:0", "--data_dir=d"}).code, 2);
+  EXPECT_EQ(Ctl({"node", "add", "--listen=0.0.0.0:7", "--data_dir=d"}).code, 2);
+  EXPECT_EQ(Ctl({"node", "add", "--listen=[::]:7", "--data_dir=d"}).code, 2);
   EXPECT_EQ(Ctl({"node", "add", "--listen=:7", "--data_dir=d"}).code, 2);
   EXPECT_EQ(Ctl({"node", "add", "0", "--listen=h:1", "--data_dir=d"}).code, 2);
   EXPECT_EQ(Ctl({"node", "add", "--listen=h:1", "--data_dir=d", "--zone=a/b"}).code, 2);

@@ -116,6 +116,11 @@ TEST_F(Recover, AllLostTakesEveryShardWithoutAPrimary) {
   EXPECT_THAT(cluster_->recovered, ElementsAre(std::tuple(1U, 3U, false)));
 }
 
+TEST_F(Recover, TheMetaGroupIsWholeWithAnOddNumberOfCopies) {
+  State().replicas = 4;
+  EXPECT_EQ(Ctl({"shard", "meta", "discard-void", "--node=2", "--yes"}).code, 0);
+}
+
 TEST_F(Recover, WhatIsVoidIsDeletedOnlyOnceTheCopiesAreWhole) {
   EXPECT_EQ(Ctl({"shard", "1", "discard-void", "--yes"}).code, 2) << "on which node?";
   EXPECT_EQ(Ctl({"shard", "1", "discard-void", "--node=2"}).code, 1);

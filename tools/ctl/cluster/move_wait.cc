@@ -10,6 +10,7 @@
 #include "tools/cli/numbers.h"
 #include "tools/ctl/output/cluster_text.h"
 #include "tools/ctl/output/progress.h"
+#include "tools/survey/survey.h"
 
 namespace ringfort::ctl {
 namespace {
@@ -181,11 +182,8 @@ Result<std::string> WaitForMoves(Client& client, const WaitGoal& goal, const Pla
   };
   while (true) {
     const Clock::time_point asked_at = Clock::now();
-    milliseconds timeout = kPollTimeout;
-    if (limit) {
-      const auto left = std::chrono::ceil<milliseconds>(start + *limit - asked_at);
-      timeout = std::clamp(left, milliseconds(1), kPollTimeout);
-    }
+    const milliseconds timeout =
+        limit ? survey::TimeForLook(start + *limit, kPollTimeout) : kPollTimeout;
     const Result<ClusterStateView> state = client.ClusterState({.timeout = timeout});
     if (!state.ok() && !MayPass(state.status())) return state.status();
     if (!state.ok()) {

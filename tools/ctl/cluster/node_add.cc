@@ -21,10 +21,13 @@ Status CheckAddress(const std::string& address) {
   const std::size_t colon = address.rfind(':');
   const std::optional<std::uint64_t> port =
       colon == std::string::npos ? std::nullopt : cli::ParseNumber(address.substr(colon + 1));
-  if (colon != 0 && port && *port >= 1 && *port <= 65535) return {};
-  return {Code::kInvalidArgument, "--listen '" + cli::Printable(address) +
-                                      "' is no HOST:PORT with a port from 1 to 65535 (give the "
-                                      "address at which the others reach the node)"};
+  const bool is_for_all = address.starts_with("0.0.0.0:") || address.starts_with("[::]:");
+  if (!is_for_all && colon != 0 && port && *port >= 1 && *port <= 65535) return {};
+  return {Code::kInvalidArgument,
+          "--listen '" + cli::Printable(address) +
+              (is_for_all ? "' stands for all addresses of a machine"
+                          : "' is no HOST:PORT with a port from 1 to 65535") +
+              " (give the address at which the others reach the node)"};
 }
 
 bool IsKnown(std::uint32_t id, const ClusterView& map) {
@@ -73,7 +76,16 @@ std::vector<std::string> StartWords(const cli::CommandLine& line, std::uint32_t 
                                     "--data_dir=" + line.Text("data_dir")};
   if (line.Has("zone")) words.push_back("--zone=" + line.Text("zone"));
   if (line.Has("weight")) words.push_back("--weight=" + std::to_string(line.Number("weight")));
+  if (!line.Text("tls").empty()) words.emplace_back("--tls=DIR");
   return words;
+}
+
+/// What only the operator can fill in. Without it, a node listens on its own machine alone.
+std::string ProtectionHint(const cli::CommandLine& line, std::uint32_t id) {
+  if (line.Text("tls").empty()) {
+    return "add --cluster_secret=FILE or --insecure, if the other nodes have that";
+  }
+  return "DIR comes from: ringfortctl certs node CERTS " + std::to_string(id);
 }
 
 }  // namespace
@@ -123,8 +135,8 @@ int RunNodeAdd(const cli::CommandLine& line, Client& client, Terminal& terminal)
   // A script that waits sees it too, and before the wait: the node must be started meanwhile.
   if (!as_json || line.Switch("wait")) {
     (as_json ? terminal.err : terminal.out)
-        << "start the node so, on its machine and with an empty directory:\n\n  " << start << "\n"
-        << std::endl;
+        << "start the node so, on its machine and with an empty directory:\n\n  " << start << "\n\n"
+        << ProtectionHint(line, *id) << std::endl;
   }
   if (line.Switch("wait")) {
     const Result<std::string> waited =

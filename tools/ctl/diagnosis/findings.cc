@@ -179,25 +179,26 @@ class Diagnosis {
     std::vector<std::string> no_primary;
     std::vector<std::string> on_the_edge;
     std::map<std::size_t, std::vector<std::string>> few_copies;  // By how many there are.
-    const auto sort = [&](const std::string& name, const Votes& votes, bool has_primary) {
+    const auto sort = [&](std::uint32_t shard, const Votes& votes, bool has_primary) {
+      const std::string name = ShardName(shard, static_cast<std::uint32_t>(survey_.shards.size()));
       if (votes.healthy < votes.majority()) {
         no_majority.push_back(name);
       } else if (!has_primary) {
         no_primary.push_back(name);
       } else if (votes.healthy == votes.majority() && votes.healthy == votes.voters &&
-                 votes.voters < Wanted(votes)) {
+                 votes.voters < Wanted(shard, votes)) {
         few_copies[votes.voters].push_back(name);
-      } else if (votes.healthy == votes.majority() && votes.healthy < Wanted(votes)) {
+      } else if (votes.healthy == votes.majority() && votes.healthy < Wanted(shard, votes)) {
         on_the_edge.push_back(name);
       }
     };
     for (const survey::ShardReport& shard : survey_.shards) {
-      sort(std::to_string(shard.id), VotesOf(shard), shard.primary != 0);
+      sort(shard.id, VotesOf(shard), shard.primary != 0);
     }
     if (state_ != nullptr) {
       for (const ShardSummaryView& shard : state_->shards) {
         if (shard.shard != state_->shard_count) continue;
-        sort("meta", {shard.voters.size(), shard.healthy_voters.size()}, shard.primary != 0);
+        sort(shard.shard, {shard.voters.size(), shard.healthy_voters.size()}, shard.primary != 0);
       }
     }
     if (!no_majority.empty()) {
@@ -240,8 +241,8 @@ class Diagnosis {
   }
 
   /// How many healthy voters there should be.
-  std::size_t Wanted(const Votes& votes) const {
-    return state_ == nullptr ? votes.voters : std::max<std::size_t>(votes.voters, state_->replicas);
+  std::size_t Wanted(std::uint32_t shard, const Votes& votes) const {
+    return std::max(votes.voters, state_ == nullptr ? 0 : CopiesWanted(*state_, shard));
   }
 
   void Versions() {

@@ -18,7 +18,8 @@ namespace {
 using Findings = std::vector<Finding>;
 
 // Node and shard are enough: a damaged copy is repaired by itself, and the finding goes.
-void AddDamaged(const std::string& node, const ReplicaView& replica, Findings* findings) {
+void AddDamaged(const std::string& node, const ReplicaView& replica, const std::string& shard,
+                Findings* findings) {
   // What a node of an older release finds, only its sum says.
   const std::string& damage =
       replica.damage.empty() && replica.sum ? replica.sum->error : replica.damage;
@@ -32,10 +33,8 @@ void AddDamaged(const std::string& node, const ReplicaView& replica, Findings* f
     next += "; that takes " + cli::BytesText(replica.repair_bytes) +
             " of disk beside the reserve of " + node;
   }
-  findings->push_back(
-      {Severity::kCritical,
-       "the copy of shard " + std::to_string(replica.shard) + " on " + node + " is damaged", damage,
-       next});
+  findings->push_back({Severity::kCritical,
+                       "the copy of shard " + shard + " on " + node + " is damaged", damage, next});
 }
 
 // Many at about the same time are no few bad blocks.
@@ -208,11 +207,11 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, Findin
   std::vector<std::string> suspect;
   for (const ReplicaView& replica : report.status->replicas) {
     if (replica.suspect) suspect.push_back(std::to_string(replica.shard));
-    AddDamaged(name, replica, findings);
+    AddDamaged(name, replica, std::to_string(replica.shard), findings);
     AddStuck(name, replica, std::to_string(replica.shard), findings);
   }
   if (report.status->meta_replica) {
-    AddDamaged(name, *report.status->meta_replica, findings);
+    AddDamaged(name, *report.status->meta_replica, "meta", findings);
     AddStuck(name, *report.status->meta_replica, "meta", findings);
   }
   if (!suspect.empty()) {

@@ -127,6 +127,12 @@ NodeIds DrainingIn(const ClusterView& map) {
   return nodes;
 }
 
+std::size_t CopiesWanted(const ClusterStateView& state, std::uint32_t shard) {
+  constexpr std::uint32_t kMetaVotersMax = 5;
+  if (shard != state.shard_count) return state.replicas;
+  return std::min(kMetaVotersMax, (state.replicas - 1) | 1U);
+}
+
 const NodeSummaryView* FindNode(const ClusterStateView& state, std::uint32_t node) {
   const auto found = std::find_if(state.nodes.begin(), state.nodes.end(),
                                   [node](const NodeSummaryView& n) { return n.node.id == node; });

@@ -46,6 +46,9 @@ NodeIds Without(const NodeIds& a, const NodeIds& b);
 bool Contains(const NodeIds& nodes, std::uint32_t node);
 /// Those of the map that are being emptied.
 NodeIds DrainingIn(const ClusterView& map);
+/// How many copies the cluster wants of that shard. The meta group has an odd number of voters, and
+/// at most five.
+std::size_t CopiesWanted(const ClusterStateView& state, std::uint32_t shard);
 /// Null when there is none.
 const NodeSummaryView* FindNode(const ClusterStateView& state, std::uint32_t node);
 

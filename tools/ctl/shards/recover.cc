@@ -286,9 +286,10 @@ Status CheckWhole(Client& client, std::uint32_t shard, milliseconds timeout) {
   for (const ShardSummaryView& each : state->shards) {
     if (each.shard != shard) continue;
     const std::size_t whole = each.healthy_voters.size();
-    if (each.primary != 0 && whole >= state->replicas) return {};
+    const std::size_t wanted = CopiesWanted(*state, shard);
+    if (each.primary != 0 && whole >= wanted) return {};
     return {Code::kConditionFailed,
-            "of the " + std::to_string(state->replicas) + " copies that the cluster wants of it, " +
+            "of the " + std::to_string(wanted) + " copies that the cluster wants of it, " +
                 std::to_string(whole) +
                 " are whole (wait until the others are; where no other "
                 "node can take them, --accept-loss deletes what is void before that)"};

@@ -1,6 +1,5 @@
 #include "tools/ctl/shards/transfer.h"
 
-#include <algorithm>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -11,6 +10,7 @@
 #include "tools/ctl/data/key_words.h"
 #include "tools/ctl/output/cluster_text.h"
 #include "tools/ctl/output/plan_output.h"
+#include "tools/survey/survey.h"
 
 namespace ringfort::ctl {
 namespace {
@@ -24,9 +24,8 @@ constexpr milliseconds kTransferPollInterval{100};
 Status WaitForPrimary(Client& client, std::uint32_t shard, std::uint32_t node, milliseconds limit) {
   const Clock::time_point deadline = Clock::now() + limit;
   while (true) {
-    const auto left = std::chrono::ceil<milliseconds>(deadline - Clock::now());
     const Result<ClusterStateView> state =
-        client.ClusterState({.timeout = std::max(left, milliseconds(1))});
+        client.ClusterState({.timeout = survey::TimeForLook(deadline, limit)});
     if (!state.ok()) return state.status();
     std::string now = "the meta group does not know who leads it";
     for (const ShardSummaryView& each : state->shards) {
