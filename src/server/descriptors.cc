@@ -21,6 +21,27 @@ constexpr std::uint64_t kTablesMin = 64;
 // More tables than that a node hardly has; each that is open costs some KiB of memory.
 constexpr std::uint64_t kTablesMax = std::uint64_t{1} << 18;
 
+/// All but clients and tables.
+DescriptorBudget FirstOf(std::uint64_t limit, const DescriptorNeeds& needs) {
+  DescriptorBudget budget;
+  budget.process = kProcess + kEachLoop * needs.loops + needs.http;
+  budget.log = 2 * needs.log_segments + kLogSpare;
+  budget.peers = std::clamp(limit / 8, kPeersMin, kPeersMax);
+  budget.operators = kOperators;
+  budget.unidentified = std::clamp(limit / 32, kUnidentifiedMin, kUnidentifiedMax);
+  return budget;
+}
+
+std::uint64_t SumOfFirst(const DescriptorBudget& budget) {
+  return budget.process + budget.log + budget.peers + budget.operators + budget.unidentified;
+}
+
+/// The least limit from `limit` on that is enough. Some parts grow with it.
+std::uint64_t EnoughFrom(std::uint64_t limit, const DescriptorNeeds& needs) {
+  const std::uint64_t least = SumOfFirst(FirstOf(limit, needs)) + kClientsMin + kTablesMin;
+  return limit >= least ? limit : EnoughFrom(least, needs);
+}
+
 }  // namespace
 
 std::uint64_t RaiseDescriptorLimit() {
@@ -32,16 +53,8 @@ std::uint64_t RaiseDescriptorLimit() {
 }
 
 Result<DescriptorBudget> DivideDescriptors(std::uint64_t limit, const DescriptorNeeds& needs) {
-  DescriptorBudget budget;
-  budget.process = kProcess + kEachLoop * needs.loops + needs.http;
-  budget.log = 2 * needs.log_segments + kLogSpare;
-  budget.peers = std::clamp(limit / 8, kPeersMin, kPeersMax);
-  budget.operators = kOperators;
-  budget.unidentified = std::clamp(limit / 32, kUnidentifiedMin, kUnidentifiedMax);
-  const std::uint64_t first =
-      budget.process + budget.log + budget.peers + budget.operators + budget.unidentified;
-  const std::uint64_t least = first + kClientsMin + kTablesMin;
-  if (limit < least) {
+  DescriptorBudget budget = FirstOf(limit, needs);
+  if (const std::uint64_t least = EnoughFrom(limit, needs); limit < least) {
     return Status(Code::kInvalidArgument,
                   "this process may have " + std::to_string(limit) +
                       " files open, and the node needs " + std::to_string(least) + ", " +
@@ -49,7 +62,7 @@ Result<DescriptorBudget> DivideDescriptors(std::uint64_t limit, const Descriptor
                       " of them for its log (raise the limit: `ulimit -n`, or LimitNOFILE= of its "
                       "service; or give larger files by --log_segment_mb)");
   }
-  const std::uint64_t left = limit - first;
+  const std::uint64_t left = limit - SumOfFirst(budget);
   budget.clients = std::clamp(std::min(left / 2, left - kTablesMin), kClientsMin,
                               std::max(kClientsMin, needs.clients_max));
   budget.tables = std::min(left - budget.clients, kTablesMax);

@@ -1,6 +1,7 @@
 // Looks at the room on the disks of a node, again and again, and tells the node.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -27,14 +28,19 @@ class DiskWatch {
   void Start();
 
  private:
-  void Look();
-
   /// The room of one of the directories, as it was judged last.
   struct Disk {
     std::string dir;
-    storage::DiskRoom room = storage::DiskRoom::kEnough;
+    storage::DiskRoom by_bytes = storage::DiskRoom::kEnough;
+    storage::DiskRoom by_inodes = storage::DiskRoom::kEnough;
     storage::DiskSpace space;
+
+    [[nodiscard]] storage::DiskRoom room() const { return std::max(by_bytes, by_inodes); }
   };
+
+  void Look();
+  /// `inodes` counts those in place of bytes.
+  static void JudgeInodes(const storage::DiskSpace& inodes, Disk* disk);
 
   const std::uint64_t reserve_bytes_;
   const Tell tell_;

@@ -330,8 +330,9 @@ Status CheckWay() {
                  "give a HOST:PORT of this machine, such as 127.0.0.1:7111");
   }
   if (FLAGS_join.empty()) {
-    if (!FLAGS_listen.empty() || !FLAGS_address.empty() || !FLAGS_zone.empty()) {
-      return Wrong("--listen, --address and --zone go with --join",
+    if (!FLAGS_listen.empty() || !FLAGS_address.empty() || !FLAGS_zone.empty() ||
+        FLAGS_weight != 1) {
+      return Wrong("--listen, --address, --zone and --weight go with --join",
                    "a config says them for its nodes");
     }
     if (!FLAGS_config.empty()) return Status::Ok();

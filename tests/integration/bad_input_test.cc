@@ -69,6 +69,7 @@ TEST_F(BadInput, WrongWords) {
   ExpectRefused(WordsWith("--node=one"), 2, "--node=one: not a value");
   ExpectRefused(WordsWith("--node=0"), 2, "--node is missing");
   ExpectRefused(WordsWith("--durability=none"), 2, "--durability=none");
+  ExpectRefused(WordsWith("--weight=5"), 2, "go with --join");
   ExpectRefused(WordsWith("--peer_via=2"), 2, "does not begin with a node's id and =");
   ExpectRefused(WordsWith("--peer_via=2=host"), 2, "'host' has no port");
   ExpectRefused(WordsWith("--loop_cpus=4096"), 2, "'4096' is no processor");

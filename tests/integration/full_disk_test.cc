@@ -133,6 +133,25 @@ class FullDisk : public testing::Test {
   std::vector<std::filesystem::path> mounted_;
 };
 
+TEST_F(FullDisk, WithoutInodes) {
+  StartCluster(1, 1);
+  const auto limit_inodes = [&](std::uint64_t free, DiskRoom room) {
+    struct statvfs found {};
+    ASSERT_EQ(::statvfs(cluster_->data_dir(1).c_str(), &found), 0);
+    const std::string limit = "nr_inodes=" + std::to_string(found.f_files - found.f_ffree + free);
+    ASSERT_EQ(::mount("", cluster_->data_dir(1).c_str(), "", MS_REMOUNT, limit.c_str()), 0);
+    ASSERT_TRUE(Eventually(seconds(20), [&] { return client_->NodeStatus(1)->disk_room == room; }));
+  };
+  std::filesystem::create_directory(Ballast(1));
+  for (int i = 0; i < 1000; ++i) std::ofstream(Ballast(1) / std::to_string(i));
+  limit_inodes(80, DiskRoom::kFull);
+  ExpectPut(0, Code::kDiskFull);
+  ExpectReads();
+  EXPECT_NE(cluster_->Output(1).find("df -i"), std::string::npos) << cluster_->Output(1);
+  limit_inodes(10'000, DiskRoom::kEnough);
+  EXPECT_TRUE(AllPutsWork());
+}
+
 TEST_F(FullDisk, OfTheOnlyNode) {
   StartCluster(1, 1);
   Fill(1, kFullMiB, DiskRoom::kFull);

@@ -39,6 +39,9 @@ TEST(Descriptors, TooFewAreRefusedWithWhatItTakes) {
   EXPECT_EQ(few.code(), Code::kInvalidArgument);
   EXPECT_NE(few.message().find("may have 256 files open, and the node needs 3"), std::string::npos)
       << few.message();
+  const std::string said = Divide(1024, 512).status().message();
+  const std::uint64_t needs = std::stoull(said.substr(said.find("needs ") + 6));
+  EXPECT_TRUE(Divide(needs, 512).ok()) << said;
   EXPECT_TRUE(Divide(1024, 8).ok()) << "what a system gives everybody is enough";
   EXPECT_FALSE(Divide(1024, 1 << 20).ok()) << "a log of a million files";
 }
