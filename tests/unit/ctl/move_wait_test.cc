@@ -128,6 +128,13 @@ TEST(WaitGoal, ADeadNodeNeedNotSayItselfThatItIsEmpty) {
   EXPECT_EQ(Emptied(9).missing(state), "") << "it is no member";
 }
 
+TEST(WaitGoal, ADrainWithoutNodesEnoughSaysHowItGoesOn) {
+  ClusterStateView state = survey::SampleState();
+  state.nodes[2].node.state = NodeState::kDraining;
+  EXPECT_THAT(Emptied(3).missing(state), HasSubstr("--accept-fewer-copies"));
+  EXPECT_THAT(Removed(3).missing(state), HasSubstr("--accept-fewer-copies"));
+}
+
 TEST(WaitGoal, ANodeWhoseShareIsLessThanOneReplicaHasSettledWithNone) {
   ClusterStateView state = survey::SampleState();
   state.nodes[2].replicas = state.nodes[2].replicas_planned = 0;

@@ -70,6 +70,19 @@ TEST_F(PlanTest, ARemovalWaitsWhileTheLossOfAnotherNodeLeavesTooFew) {
   ExpectNothingWrong();
 }
 
+TEST_F(PlanTest, ARemovalThatWaitsGoesOnOnceFewerCopiesAreAccepted) {
+  cluster_.state.paused = true;
+  Change(proto::ChangeNode::REMOVE, 3);
+  cluster_.Kill(NodeId(4));
+  while (!cluster_.state.map.FindNode(NodeId(4))->lost) cluster_.Step();
+  cluster_.state.paused = false;
+  Replan(&cluster_.state, cluster_.stages(), /*accept_fewer_copies=*/true);
+  Replan(&cluster_.state, cluster_.stages());  // A later plan does not take it back.
+  for (std::uint32_t i = 0; i < 16; ++i) {
+    EXPECT_EQ(std::ranges::count(cluster_.state.map.TargetOf(ShardId(i)), NodeId(3)), 0) << i;
+  }
+}
+
 TEST_F(PlanTest, AMoveForBalanceThatHasBecomeADrainIsNotCancelled) {
   cluster_.state.paused = true;
   cluster_.Join();

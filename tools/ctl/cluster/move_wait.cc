@@ -102,6 +102,14 @@ std::string TakenBack(const ClusterStateView& state, std::uint32_t node, const c
   return NodeName(node) + " is no longer being " + what + " (ringfortctl events)";
 }
 
+/// What to do where the plan leaves replicas on a node that is drained; else empty.
+std::string WayOut(const ClusterStateView& state, const NodeSummaryView& node) {
+  const bool stays = node.node.state == NodeState::kDraining && node.replicas_planned > 0 &&
+                     MovesOf(state, node.node.id) == 0;
+  if (!stays) return "";
+  return "; too few nodes can take them (add one, or order it again with --accept-fewer-copies)";
+}
+
 }  // namespace
 
 WaitGoal Emptied(std::uint32_t node) {
@@ -115,7 +123,7 @@ WaitGoal Emptied(std::uint32_t node) {
             if (held == 0 && moves == 0) return "";
             return NodeName(node) + " still holds " + Plural(held, "replica") + ", and " +
                    Plural(moves, "move") + " to or from it " + (moves == 1 ? "is" : "are") +
-                   " not done";
+                   " not done" + WayOut(state, *found);
           },
           [node](const ClusterStateView& state) { return TakenBack(state, node, "drained"); }};
 }
@@ -126,7 +134,8 @@ WaitGoal Removed(std::uint32_t node) {
             const NodeSummaryView* found = FindNode(state, node);
             if (found == nullptr || found->node.state == NodeState::kRemoved) return "";
             return NodeName(node) + " is still a member, with " +
-                   Plural(std::max(found->replicas, found->replicas_planned), "replica");
+                   Plural(std::max(found->replicas, found->replicas_planned), "replica") +
+                   WayOut(state, *found);
           },
           [node](const ClusterStateView& state) { return TakenBack(state, node, "removed"); }};
 }
