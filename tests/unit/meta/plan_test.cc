@@ -37,6 +37,14 @@ class PlanTest : public testing::Test {
     for (int i = 0; i < 100 && std::ranges::none_of(cluster_.shards, copies); ++i) cluster_.Step();
     ASSERT_TRUE(std::ranges::any_of(cluster_.shards, copies));
   }
+  // The removal is accepted because three nodes are left. Nothing moves before the loss.
+  void RemoveThreeThenLoseFour() {
+    cluster_.state.paused = true;
+    Change(proto::ChangeNode::REMOVE, 3);
+    cluster_.Kill(NodeId(4));
+    while (!cluster_.state.map.FindNode(NodeId(4))->lost) cluster_.Step();
+    cluster_.state.paused = false;
+  }
   void ExpectNothingWrong() const { EXPECT_TRUE(cluster_.wrong.empty()) << cluster_.wrong.front(); }
 
   PretendCluster cluster_;
@@ -55,13 +63,8 @@ TEST_F(PlanTest, ADrainThatIsTakenBackBeforeItBeginsCostsNothing) {
   EXPECT_EQ(cluster_.ReplicasOn(NodeId(4)), 12U);
 }
 
-// The removal was accepted because three nodes were left.
 TEST_F(PlanTest, ARemovalWaitsWhileTheLossOfAnotherNodeLeavesTooFew) {
-  cluster_.state.paused = true;
-  Change(proto::ChangeNode::REMOVE, 3);
-  cluster_.Kill(NodeId(4));
-  while (!cluster_.state.map.FindNode(NodeId(4))->lost) cluster_.Step();
-  cluster_.state.paused = false;
+  RemoveThreeThenLoseFour();
   Run(std::chrono::seconds(120));
   for (std::size_t i = 0; i < 16; ++i) EXPECT_EQ(cluster_.shards[i].members.voters.size(), 3U) << i;
   cluster_.Join();
@@ -71,11 +74,7 @@ TEST_F(PlanTest, ARemovalWaitsWhileTheLossOfAnotherNodeLeavesTooFew) {
 }
 
 TEST_F(PlanTest, ARemovalThatWaitsGoesOnOnceFewerCopiesAreAccepted) {
-  cluster_.state.paused = true;
-  Change(proto::ChangeNode::REMOVE, 3);
-  cluster_.Kill(NodeId(4));
-  while (!cluster_.state.map.FindNode(NodeId(4))->lost) cluster_.Step();
-  cluster_.state.paused = false;
+  RemoveThreeThenLoseFour();
   Replan(&cluster_.state, cluster_.stages(), /*accept_fewer_copies=*/true);
   Replan(&cluster_.state, cluster_.stages());  // A later plan does not take it back.
   for (std::uint32_t i = 0; i < 16; ++i) {
