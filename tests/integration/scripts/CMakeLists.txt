@@ -3,6 +3,8 @@
 if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
+  add_test(NAME build_script
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/build_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME cluster_script
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME readme_tour
@@ -15,7 +17,7 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   add_test(NAME tools_on_a_cluster
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tools_test.py ${PROJECT_SOURCE_DIR} ${python_package})
   add_test(NAME quickstart COMMAND ${PROJECT_SOURCE_DIR}/scripts/quickstart)
-  set_tests_properties(bench_script cluster_script readme_tour quickstart tools_on_a_cluster PROPERTIES
-    LABELS integration RUN_SERIAL ON TIMEOUT 300
+  set_tests_properties(bench_script build_script cluster_script readme_tour quickstart
+    tools_on_a_cluster PROPERTIES LABELS integration RUN_SERIAL ON TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
 endif()
