@@ -149,11 +149,21 @@ class ClusterTest(unittest.TestCase):
             self.assertIsNone(bystander.poll())
             bystander.kill()
 
+    def testWhatWasThereBeforeStays(self):
+        for name in ("certs/ca.crt", "node-2/notes"):
+            own = self.home / name
+            own.parent.mkdir(parents=True)
+            own.write_text("mine")
+            with socket.create_server(("127.0.0.1", self.ports[2])):  # So that the start fails.
+                self.Expect(1, "up", f"--config={self.config}", "--secure", says="is there already")
+            own.unlink()
+            own.parent.rmdir()
+
     def testWrongWords(self):
         for words, says in [([], "no command"), (["start"], "'start'"), (["kill"], "one node"),
                             (["kill", "1", "2"], "one node"), (["up", "--wipe"], "--wipe"),
                             (["up", "--config="], "--config=FILE"), (["down", "1"], "no node"),
-                            (["status", "--format=xml"], "text or json")]:
+                            (["status", "--format=xml"], "text or json"), (["down", "--wipe=false"], "takes no value")]:
             with self.subTest(words=words):
                 self.Expect(2, *words, says=says)
         for command in ["status", "kill 1", "pause 1", "resume 1", "restart 1"]:
