@@ -38,7 +38,12 @@ std::vector<std::string> CheckScans(const std::string& shard_key,
   std::vector<std::string> wrong;
   Entries settled;
   std::size_t done = 0;
+  // By the end of a scan: how many steps it has shown at least.
+  std::multimap<std::int64_t, std::size_t> shown;
   for (const ScanCall& scan : scans) {
+    for (; !shown.empty() && shown.begin()->first < scan.start_ns; shown.erase(shown.begin())) {
+      while (done < shown.begin()->second) Take(steps[done++], &settled);
+    }
     // What had ended before the scan began, it has to see.
     while (done < steps.size() && steps[done].outcome != Outcome::kUnknown &&
            steps[done].end_ns < scan.start_ns) {
@@ -47,12 +52,15 @@ std::vector<std::string> CheckScans(const std::string& shard_key,
     // What began before it ended, it may see: each step with all before it.
     Entries state = settled;
     bool fits = state == scan.found;
-    for (std::size_t next = done;
-         !fits && next < steps.size() && steps[next].start_ns <= scan.end_ns; ++next) {
+    std::size_t next = done;
+    for (; !fits && next < steps.size() && steps[next].start_ns <= scan.end_ns; ++next) {
       Take(steps[next], &state);
       fits = state == scan.found;
     }
-    if (fits) continue;
+    if (fits) {
+      shown.emplace(scan.end_ns, next);
+      continue;
+    }
     wrong.push_back("a scan of " + shard_key + " from " + std::to_string(scan.start_ns) + " to " +
                     std::to_string(scan.end_ns) +
                     " ns shows no moment of it: " + Difference(settled, scan.found));

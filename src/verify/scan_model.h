@@ -1,5 +1,6 @@
 // Scans of a shard key that one client writes, one write after the other: what a scan finds has to
-// be what was there after one of these writes, and one that fits into real time.
+// be what was there after one of these writes, and one that fits into real time. What a scan has
+// found, no scan that begins after it may take back.
 #pragma once
 
 #include <cstdint>

@@ -200,7 +200,8 @@ std::vector<std::string> CheckKeyHistory(const std::vector<Operation>& operation
 std::vector<std::string> CheckCounterHistory(const std::vector<Operation>& operations) {
   std::vector<std::string> wrong;
   // What was read or counted, and between which bounds it must lie: increments that had ended
-  // before count for certain, those that may have happened and had begun at most.
+  // before count for certain, those that may have happened and had begun at most. Nor does it fall
+  // below what somebody has seen before.
   std::map<std::int64_t, const Operation*> counted;
   for (const Operation& operation : operations) {
     if (!operation.ended(Code::kOk) || !operation.linearizable()) continue;
@@ -208,13 +209,19 @@ std::vector<std::string> CheckCounterHistory(const std::vector<Operation>& opera
     const bool counts = operation.kind == Operation::Kind::kIncrement;
     std::int64_t least = counts ? 1 : 0;
     std::int64_t most = 0;
+    std::int64_t seen = 0;
     for (const Operation& other : operations) {
+      if (other.ended(Code::kOk) && other.linearizable() && other.found &&
+          *other.ended_at < operation.invoked_at) {
+        seen = std::max<std::int64_t>(seen, std::stoll(*other.found));
+      }
       if (other.kind != Operation::Kind::kIncrement) continue;
       if (other.ended(Code::kOk) && *other.ended_at < operation.invoked_at) ++least;
       const bool may_have_happened =
           !other.ended_at || other.code == Code::kOk || other.effect != Effect::kNotApplied;
       if (may_have_happened && other.invoked_at < *operation.ended_at) ++most;
     }
+    least = std::max(least, seen + (counts ? 1 : 0));
     if (number < least || number > most) {
       wrong.push_back("a counter that must lie between " + std::to_string(least) + " and " +
                       std::to_string(most) + ": " + Describe(operation));

@@ -176,5 +176,13 @@ TEST(CounterHistory, EachIncrementCountsOnce) {
   EXPECT_FALSE(CheckHistory({Count(1, 5, 1), Count(2, 4, 1)}).empty()) << "one number twice";
 }
 
+TEST(CounterHistory, AnUnknownIncrementThatWasSeenStays) {
+  const auto with_read = [](const std::string& found) {
+    return CheckCounterHistory({Count(1, 2, 0), Count(3, 4, 2), Get(found, 0, 5, 6)});
+  };
+  EXPECT_TRUE(with_read("2").empty());
+  EXPECT_FALSE(with_read("1").empty());
+}
+
 }  // namespace
 }  // namespace ringfort::sim

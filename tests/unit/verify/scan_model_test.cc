@@ -46,5 +46,13 @@ TEST(ScanModel, AnUnknownStepMayBeSeenOrNot) {
               ElementsAre(HasSubstr("a is 2, not 1")));
 }
 
+TEST(ScanModel, WhatAScanHasShownIsShownToThoseThatBeginAfterIt) {
+  const std::vector<ScanStep> steps = {Step(0, "a", "1"), Step(10, "a", "2", Outcome::kUnknown)};
+  EXPECT_THAT(CheckScans("s", steps, {{{{"a", "2"}}, 100, 101}, {{{"a", "1"}}, 200, 201}}),
+              ElementsAre(HasSubstr("a is 1, not 2")));
+  EXPECT_THAT(CheckScans("s", steps, {{{{"a", "2"}}, 100, 200}, {{{"a", "1"}}, 200, 201}}),
+              IsEmpty());
+}
+
 }  // namespace
 }  // namespace ringfort::verify
