@@ -31,6 +31,13 @@ class ReadmeTest(unittest.TestCase):
                                           stdin=subprocess.DEVNULL, timeout=300, check=False)
                     self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def testDisksFailThoughThePathOfTheProgramsHasASpace(self):
+        with tempfile.TemporaryDirectory(prefix="ringfort-test-") as scratch:
+            os.symlink(PROGRAMS, f"{scratch}/my programs")
+            words = ["run", f"--programs={scratch}/my programs", "--faults=failed-sync", "--seconds=6", f"--out={scratch}/out"]
+            done = subprocess.run([PROGRAMS / "ringfort-chaos", *words], capture_output=True, text=True, timeout=300, check=False)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -186,7 +186,10 @@ ScanHistory ScanHistoryOf(const ordered_json& line) {
 template <typename Items>
 Status SaveLines(const Items& items, const std::filesystem::path& path) {
   std::ofstream file(path);
-  for (const auto& item : items) file << JsonOf(item).dump() << "\n";
+  for (const auto& item : items) {
+    // Clients write text. What comes back damaged is still none of their values then.
+    file << JsonOf(item).dump(-1, ' ', false, ordered_json::error_handler_t::replace) << "\n";
+  }
   file.close();
   return file ? Status::Ok() : Status(Code::kIoError, "cannot write " + path.string());
 }

@@ -3,6 +3,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_future.hpp>
 #include <csignal>
+#include <cstdlib>
 #include <fstream>
 #include <thread>
 #include <utility>
@@ -15,9 +16,20 @@ namespace {
 
 constexpr const char* kShim = "libringfort_machine_shim.so";
 
+/// The folder, and then where this process looks for libraries.
+std::string LibraryPath(const std::filesystem::path& first) {
+  const char* const own = std::getenv("LD_LIBRARY_PATH");
+  return first.string() + (own == nullptr || *own == '\0' ? "" : std::string(":") + own);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<OwnNodes>> OwnNodes::Make(OwnNodesOptions options) {
+  if (options.programs.string().find_first_of(":;") != std::string::npos) {
+    return Status(Code::kInvalidArgument,
+                  "no library can be loaded from " + options.programs.string() +
+                      ", for it has ':' or ';' in its name (name a link to it with --programs)");
+  }
   for (const char* program : {"ringfortd", "ringfortctl", kShim}) {
     if (!std::filesystem::exists(options.programs / program)) {
       return Status(Code::kNotFound, (options.programs / program).string() +
@@ -135,7 +147,8 @@ void OwnNodes::Start(std::uint32_t id, const std::vector<std::string>& flags) {
       {"/usr/bin/env",
        // A sanitizer's runtime wants to come first, and does not care for what the library plays.
        "ASAN_OPTIONS=verify_asan_link_order=0",
-       "LD_PRELOAD=" + (options_.programs / kShim).string(),
+       // A space would cut a path in LD_PRELOAD in two.
+       "LD_LIBRARY_PATH=" + LibraryPath(options_.programs), std::string("LD_PRELOAD=") + kShim,
        std::string(kMachineFile) + "=" + node.machine->file(),
        (options_.server.empty() ? options_.programs / "ringfortd" : options_.server).string(),
        "--node=" + std::to_string(id), "--data_dir=" + DataDir(id).string(),

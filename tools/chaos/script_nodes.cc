@@ -71,6 +71,9 @@ void ScriptNodes::Start(std::uint32_t node, const std::vector<std::string>& /*fl
   {
     const std::lock_guard lock(mutex_);
     if (pid(node) != 0) return;
+    for (std::uint32_t other = 1; other <= count(); ++other) {
+      if (pid(other) == 0 && !ended_.contains(other)) died_.insert(other);
+    }
     ended_.clear();
   }
   Process up({"/usr/bin/env", "RINGFORT_CLUSTER_DIR=" + dir_.string(), script_.string(), "up"},
@@ -116,7 +119,8 @@ void ScriptNodes::Thaw(std::uint32_t node) {
 
 std::optional<int> ScriptNodes::EndedByItself(std::uint32_t node) {
   const std::lock_guard lock(mutex_);
-  if (pid(node) != 0 || !ended_.insert(node).second) return std::nullopt;
+  const bool died = died_.erase(node) > 0 || (pid(node) == 0 && ended_.insert(node).second);
+  if (!died) return std::nullopt;
   return -1;  // Only its parent knows the code.
 }
 

@@ -51,6 +51,8 @@ class ScriptNodes final : public Nodes {
   std::mutex mutex_;
   /// With mutex_: those that were ended here.
   std::set<std::uint32_t> ended_;
+  /// With mutex_: those that ended by themselves, and were started again before anybody asked.
+  std::set<std::uint32_t> died_;
 };
 
 }  // namespace ringfort::chaos

@@ -2,11 +2,11 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <stdlib.h>
 
 #include <filesystem>
 #include <fstream>
 
+#include "tests/unit/chaos/with_folder.h"
 #include "tools/chaos/judge.h"
 
 namespace ringfort::chaos {
@@ -18,23 +18,27 @@ using testing::SizeIs;
 using verify::Outcome;
 using verify::RegisterOp;
 
-class HistoriesTest : public testing::Test {
+class HistoriesTest : public WithFolder {
  protected:
-  void SetUp() override {
-    std::string name = (std::filesystem::temp_directory_path() / "ringfort-test-XXXXXX").string();
-    ASSERT_NE(::mkdtemp(name.data()), nullptr);
-    dir_ = name;
-  }
-  void TearDown() override { std::filesystem::remove_all(dir_); }
-
   Result<Histories> Load(const std::string& lines) {
     std::ofstream(dir_ / "history.jsonl") << lines;
     return LoadHistories(dir_);
   }
   std::string WhyNot(const std::string& line) { return Load(line + "\n").status().message(); }
-
-  std::filesystem::path dir_;
 };
+
+TEST_F(HistoriesTest, BytesThatAreNoTextAreSavedAndFoundWrong) {
+  Histories histories;
+  histories.registers = {{.op = RegisterOp::kGet,
+                          .key = "k",
+                          .value = "\xb1-7",
+                          .found = true,
+                          .outcome = Outcome::kDone,
+                          .start_ns = 1,
+                          .end_ns = 2}};
+  ASSERT_TRUE(SaveHistories(histories, dir_).ok());
+  EXPECT_THAT(Judge(*LoadHistories(dir_)), SizeIs(1));
+}
 
 TEST_F(HistoriesTest, ComeBackAsTheyWere) {
   Histories histories;
