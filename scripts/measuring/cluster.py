@@ -21,6 +21,13 @@ def Output(words, **how):
     return subprocess.run(words, check=True, capture_output=True, text=True, stdin=subprocess.DEVNULL, **how).stdout
 
 
+def StopPolitely():
+    """From now on a kill, or a terminal that closes, ends the script as Ctrl-C does: what it has started is stopped."""
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) != signal.SIG_IGN:  # As under nohup.
+            signal.signal(number, signal.default_int_handler)
+
+
 def Until(holds, what, seconds=60):
     deadline = time.monotonic() + seconds
     while not holds():

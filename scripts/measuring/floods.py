@@ -36,9 +36,12 @@ def Strangers(count, slow_handshakes):
 @contextlib.contextmanager
 def Frozen(cluster, who, *load):
     """A client with 30 connections that stands still in the middle of its load: frames half sent, answers not read."""
-    with Running([BIN / "ringfort-bench", *load, who, "--prefix=flood/", "--value_bytes=8000000", "--keys=8", "--clients=10",
-                  "--outstanding=40", "--seconds=30m"], env=cluster.env) as process:
+    words = [who, "--prefix=flood/", "--value_bytes=8000000", "--keys=8", "--outstanding=16"]
+    cluster.Bench("get", *words, "--phase=load", "--timeout=30s")
+    with Running([BIN / "ringfort-bench", *load, *words, "--phase=run", "--clients=10", "--seconds=30m"], env=cluster.env) as process:
         time.sleep(WARM_S)
+        if process.poll() is not None:
+            raise ChildProcessError(f"the flood ended with code {process.returncode} before it was frozen (run it by hand: {process.args})")
         process.send_signal(signal.SIGSTOP)
         time.sleep(WARM_S)  # Until the nodes have done what had arrived whole.
         yield {}

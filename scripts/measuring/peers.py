@@ -56,6 +56,8 @@ def Redis(pin=False):
             words += f" --server_cpulist {cpu}" if pin else ""
             stack.enter_context(Running([*words.split(), "--save", ""], cwd=stack.enter_context(tempfile.TemporaryDirectory())))
         Until(lambda: Answer("redis-cli -p 7201 info replication".split()).count("state=online") == 2, "Redis had no replicas")
+        subprocess.run("redis-cli -p 7201 --pipe".split(), check=True, capture_output=True, text=True,  # Or gets would miss.
+                       input="".join(f"SET key:{key:012} {'x' * 100}\r\n" for key in range(100000)))
         Measure("put", 64, 1)  # Replicas acknowledge nothing for up to a second after they are online.
         yield Measure
 

@@ -12,6 +12,7 @@
 #include "tools/bench/write_probe.h"
 #include "tools/cli/cluster_flags.h"
 #include "tools/cli/errors.h"
+#include "tools/cli/interrupt.h"
 #include "tools/cli/numbers.h"
 #include "tools/survey/survey.h"
 
@@ -41,7 +42,8 @@ std::pair<std::uint32_t, std::size_t> BusiestNode(const survey::Survey& survey) 
 }
 
 /// Waits until all is well, kills, waits until every shard takes writes, and starts the node again.
-Result<Kill> KillOnce(const std::string& script, Client& client, WriteProbe& probe) {
+Result<Kill> KillOnce(const std::string& script, Client& client, WriteProbe& probe,
+                      const cli::Interrupt& interrupt) {
   const Result<survey::Survey> before =
       survey::Wait(client, kCatchUpLimit, survey::MissingReplicas);
   if (!before.ok()) return before.status();
@@ -51,13 +53,21 @@ Result<Kill> KillOnce(const std::string& script, Client& client, WriteProbe& pro
   const Result<WriteProbe::Clock::duration> flowing =
       probe.Recovered(WriteProbe::Clock::now(), kRecoveryLimit);
   if (!flowing.ok()) return flowing.status();
+  if (!interrupt.Wait({})) return Status(Code::kCancelled, "interrupted before it (all nodes run)");
   probe.BeginWindow();
-  if (Status status = RunClusterScript(script, "kill", kill.node); !status.ok()) return status;
+  const auto tell = [&](const char* word) {
+    const Status status = RunClusterScript(script, word, kill.node);
+    // Ctrl-C ends the script, too.
+    return status.ok() || interrupt.Wait({}) ? status : RunClusterScript(script, word, kill.node);
+  };
+  const Status killed = tell("kill");
   const Result<WriteProbe::Clock::duration> gap =
-      probe.Recovered(WriteProbe::Clock::now(), kRecoveryLimit);
+      killed.ok() ? probe.Recovered(WriteProbe::Clock::now(), kRecoveryLimit) : killed;
+  if (killed.ok() || !interrupt.Wait({})) {
+    if (Status status = tell("restart"); !status.ok()) return status;
+  }
   if (!gap.ok()) return gap.status();
   kill.gap_ms = std::chrono::duration<double, std::milli>(*gap).count();
-  if (Status status = RunClusterScript(script, "restart", kill.node); !status.ok()) return status;
   const Result<survey::Survey> after = survey::Wait(client, kCatchUpLimit, survey::MissingReplicas);
   if (!after.ok()) return after.status();
   return kill;
@@ -111,8 +121,9 @@ int RunFailover(const cli::CommandLine& line) {
                    std::chrono::milliseconds(line.Number("interval_ms")));
   std::vector<Kill> kills;
   const std::uint64_t wanted = line.Number("kills");
-  while (kills.size() < wanted) {
-    const Result<Kill> kill = KillOnce(line.Text("cluster-script"), *client, probe);
+  const cli::Interrupt interrupt;  // No node is left dead.
+  while (kills.empty() || (kills.size() < wanted && interrupt.Wait({}))) {
+    const Result<Kill> kill = KillOnce(line.Text("cluster-script"), *client, probe, interrupt);
     if (!kill.ok()) {
       return cli::Fail(std::cerr, "failover: kill " + std::to_string(kills.size() + 1),
                        kill.status());

@@ -1,6 +1,7 @@
 #include "tools/bench/ledger_command.h"
 
 #include <algorithm>
+#include <atomic>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -15,6 +16,7 @@
 #include "tools/bench/ledger_writer.h"
 #include "tools/cli/cluster_flags.h"
 #include "tools/cli/errors.h"
+#include "tools/cli/interrupt.h"
 #include "tools/cli/numbers.h"
 
 namespace ringfort::bench {
@@ -49,9 +51,16 @@ Status Write(const cli::CommandLine& line, Account* account) {
     writers.push_back(std::make_unique<LedgerWriter>(
         std::move(client).value(), run + std::to_string(i) + "/", line.Number("seed") + i));
   }
-  const auto end = std::chrono::steady_clock::now() + line.Duration("seconds");
+  const cli::Interrupt interrupt;
+  std::atomic<bool> stop = false;
   std::vector<std::thread> threads;
-  for (const auto& writer : writers) threads.emplace_back([&writer, end] { writer->Run(end); });
+  for (const auto& writer : writers) {
+    threads.emplace_back([&writer, &stop] {
+      while (!stop) writer->Run(std::chrono::steady_clock::now() + std::chrono::milliseconds(10));
+    });
+  }
+  interrupt.Wait(line.Duration("seconds"));
+  stop = true;
   for (std::thread& thread : threads) thread.join();
   for (const auto& writer : writers) {
     account->keys.insert(account->keys.end(), writer->accounts().begin(), writer->accounts().end());
@@ -129,16 +138,21 @@ int RunLedger(const cli::CommandLine& line) {
   if (Status status = Write(line, &account); !status.ok()) {
     return cli::Fail(std::cerr, "ledger", status);
   }
+  // Whatever fails from here on, what was seen is told.
+  int code = cli::kDone;
   if (line.Has("file")) {
     const Status written = WriteLedger(line.Text("file"), account.keys);
-    if (!written.ok()) return cli::Fail(std::cerr, "ledger", written);
+    if (!written.ok()) code = cli::Fail(std::cerr, "ledger", written);
   }
   if (line.Switch("final-check")) {
-    Result<Client> client = Client::Connect(cli::OptionsOf(line));
-    if (!client.ok()) return cli::Fail(std::cerr, "ledger: final check", client.status());
-    Check(*client, &account);
+    if (Result<Client> client = Client::Connect(cli::OptionsOf(line)); client.ok()) {
+      Check(*client, &account);
+    } else {
+      code = cli::Fail(std::cerr, "ledger: final check", client.status());
+    }
   }
-  return End(line, account);
+  const int verdict = End(line, account);
+  return verdict == cli::kDone ? code : verdict;
 }
 
 int RunLedgerCheck(const cli::CommandLine& line) {

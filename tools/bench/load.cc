@@ -79,14 +79,14 @@ std::optional<bool> IsRight(Version /*written*/, std::uint64_t /*key*/,
 /// request, from the client's thread; in an open one a thread of its own sends them.
 class Lane {
  public:
-  Lane(Client client, const LoadOptions& options, std::size_t outstanding, double rate,
-       std::uint64_t seed, KeySpace* keys)
+  /// `index`: which of options.clients it is.
+  Lane(Client client, const LoadOptions& options, std::size_t index, KeySpace* keys)
       : options_(options),
-        outstanding_(outstanding),
-        rate_(rate),
+        index_(index),
+        outstanding_((options.outstanding + options.clients - 1 - index) / options.clients),
         picker_(options.workload.distribution, options.keys),
         keys_(keys),
-        random_(seed),
+        random_(options.seed + index),
         client_(std::move(client)) {}
 
   ~Lane() {
@@ -95,7 +95,7 @@ class Lane {
 
   void Start(Clock::time_point counted_from) {
     counted_from_ = counted_from;
-    if (rate_ > 0) {
+    if (options_.rate > 0) {
       pacer_ = std::thread([this] { Pace(); });
       return;
     }
@@ -131,8 +131,10 @@ class Lane {
     StartThread("pacer");  // Its wait for a processor counts as the store's latency.
     const Clock::time_point start = Clock::now();
     for (std::uint64_t i = 0;; ++i) {
-      const std::uint64_t first = i - i % options_.burst;
-      const std::chrono::duration<double> offset(static_cast<double>(first) / rate_);
+      // The lanes take turns, each with one burst.
+      const std::uint64_t turn = i / options_.burst * options_.clients + index_;
+      const std::chrono::duration<double> offset(static_cast<double>(turn * options_.burst) /
+                                                 options_.rate);
       const auto begin = start + std::chrono::duration_cast<Clock::duration>(offset);
       std::this_thread::sleep_until(begin);
       {
@@ -207,7 +209,8 @@ class Lane {
       const bool is_hopeless =
           status.code() == Code::kTooLarge || status.code() == Code::kInvalidArgument;
       // Among hundreds of busy threads, the one that stops them may be late by many seconds.
-      if (stopped_ || is_hopeless || rate_ > 0 || now >= counted_from_ + options_.duration) {
+      if (stopped_ || is_hopeless || options_.rate > 0 ||
+          now >= counted_from_ + options_.duration) {
         if (--in_flight_ == 0) ended_.notify_all();
         return;
       }
@@ -216,8 +219,8 @@ class Lane {
   }
 
   const LoadOptions options_;
+  const std::size_t index_;
   const std::size_t outstanding_;
-  const double rate_;
   const KeyPicker picker_;
   KeySpace* const keys_;
   Clock::time_point counted_from_;
@@ -268,15 +271,10 @@ Result<LoadResult> RunLoad(const ClientOptions& client_options, const LoadOption
                            const std::function<void(const LoadResult&)>& on_interval) {
   KeySpace keys(options.keys);
   std::vector<std::unique_ptr<Lane>> lanes;
-  const std::size_t count = options.clients;
-  for (std::size_t i = 0; i < count; ++i) {
+  for (std::size_t i = 0; i < options.clients; ++i) {
     Result<Client> client = Client::Connect(client_options);
     if (!client.ok()) return client.status();
-    const std::size_t share =
-        options.outstanding / count + (i < options.outstanding % count ? 1 : 0);
-    lanes.push_back(std::make_unique<Lane>(std::move(client).value(), options, share,
-                                           options.rate / static_cast<double>(count),
-                                           options.seed + i, &keys));
+    lanes.push_back(std::make_unique<Lane>(std::move(client).value(), options, i, &keys));
   }
   const cli::Interrupt interrupt;
   const Clock::time_point counted_from = Clock::now() + options.warmup;

@@ -201,6 +201,9 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
   const Result<LoadResult> result = RunLoad(cli::OptionsOf(line), options, on_interval);
   progress.Clear();
   if (!result.ok()) return result.status();
+  if (result->seconds == 0) {
+    return {Code::kCancelled, "interrupted while it warmed up (let it run longer than --warmup)"};
+  }
   const ProcessorTimes cost = PerRequest(before, ReadProcessorTimes(client), result->answered);
   if (as_json) {
     PrintJson(line, options, *result, cost, intervals);

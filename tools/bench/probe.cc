@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
-#include <thread>
 #include <utility>
 
 #include "ringfort/admin.h"
 #include "tools/bench/write_probe.h"
 #include "tools/cli/cluster_flags.h"
 #include "tools/cli/errors.h"
+#include "tools/cli/interrupt.h"
 #include "tools/cli/numbers.h"
 
 namespace ringfort::bench {
@@ -50,10 +50,11 @@ Summary SumUp(const std::vector<ShardProbe>& probes) {
   return summary;
 }
 
-void PrintJson(const cli::CommandLine& line, const WriteProbe& probe,
-               const std::vector<ShardProbe>& probes, const Summary& summary) {
+void PrintJson(const cli::CommandLine& line, WriteProbe::Clock::duration ran,
+               const WriteProbe& probe, const std::vector<ShardProbe>& probes,
+               const Summary& summary) {
   nlohmann::ordered_json json = {{"definition", kProbeDefinition},
-                                 {"seconds", Milliseconds(line.Duration("seconds")) / 1000},
+                                 {"seconds", Milliseconds(ran) / 1000},
                                  {"interval_ms", line.Number("interval_ms")},
                                  {"longest_ms", summary.longest_ms},
                                  {"longest_shard", summary.longest_shard},
@@ -97,11 +98,13 @@ int RunProbe(const cli::CommandLine& line) {
   }
   WriteProbe probe(*client, KeyOfEachShard(*client, map->shards.size()),
                    std::chrono::milliseconds(line.Number("interval_ms")));
-  std::this_thread::sleep_for(line.Duration("seconds"));
+  const cli::Interrupt interrupt;
+  WriteProbe::Clock::duration ran = line.Duration("seconds");
+  if (!interrupt.Wait(ran)) ran = WriteProbe::Clock::now() - probe.start();
   const std::vector<ShardProbe> probes = probe.Stop();
   const Summary summary = SumUp(probes);
   if (line.Text("format") == "json") {
-    PrintJson(line, probe, probes, summary);
+    PrintJson(line, ran, probe, probes, summary);
   } else {
     PrintText(probe, probes, summary);
   }

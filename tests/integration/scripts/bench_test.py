@@ -4,13 +4,19 @@ usage: bench_test.py ROOT       (RINGFORT_BIN_DIR names the folder of the binari
 """
 
 import json
+import os
+import pathlib
+import signal
 import subprocess
 import sys
+import tempfile
+import time
 import unittest
 import xml.etree.ElementTree
 
 sys.path.insert(0, sys.argv.pop(1) + "/scripts")
-from measuring.cluster import BIN, ROOT, Cluster, Output  # noqa: E402
+from measuring import floods  # noqa: E402
+from measuring.cluster import BIN, ROOT, Cluster, Output, Until  # noqa: E402
 
 SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
 
@@ -38,6 +44,33 @@ class BenchTest(unittest.TestCase):
             for wrong in ("another value", ""):
                 cluster.Ctl("put", "bench/199", wrong)
                 self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
+
+    def test_clients_at_a_fixed_rate_take_turns(self):
+        with Cluster(shards=4) as cluster:
+            ran = cluster.Bench("put", "--rate=10", "--clients=10", "--warmup=600ms", "--seconds=2s", "--interval=250ms")
+            self.assertGreaterEqual(sum(interval["ok"] > 0 for interval in ran["intervals"]), 6)
+
+    def test_a_ledger_keeps_its_account(self):
+        with Cluster(shards=4) as cluster:
+            file = cluster.home / "ledger.txt"
+            with subprocess.Popen([BIN / "ringfort-bench", "ledger", "--seconds=1m", f"--file={file}"], env=cluster.env) as writer:
+                time.sleep(2)
+                writer.terminate()
+            self.assertGreater(cluster.Bench("ledger-check", f"--file={file}")["checked"], 0)
+            with self.assertRaises(subprocess.CalledProcessError) as failed:
+                cluster.Bench("ledger", "--seconds=300ms", f"--file={file}/below-a-file")
+            self.assertEqual(json.loads(failed.exception.stdout)["violations"], [])
+
+    def test_a_frozen_client_was_at_work(self):
+        with Cluster(shards=4, secure=True) as cluster, floods.Frozen(cluster, cluster.Client("greedy"), "get"):
+            pass  # It raises where the load has ended by itself.
+
+    def test_a_measurement_that_is_ended_leaves_nothing(self):
+        with tempfile.TemporaryDirectory() as folder:
+            with subprocess.Popen([ROOT / "scripts/measure", "idle", "--shards=4"], env=dict(os.environ, TMPDIR=folder)) as measure:
+                Until(lambda: any(pathlib.Path(folder).glob("*/cluster/node-3.pid")), "no node was started")
+                measure.send_signal(signal.SIGHUP)
+            self.assertEqual(os.listdir(folder), [])
 
     def test_script(self):
         words = "floods --only=handshakes --rounds=1 --seconds=1 --format=json"
