@@ -11,8 +11,12 @@ constexpr std::chrono::milliseconds kLookForInterrupt{50};
 
 volatile std::sig_atomic_t interrupted = 0;
 
-void OnInterrupt(int /*signal*/) {
+struct sigaction before_interrupt {};
+struct sigaction before_terminate {};
+
+void OnInterrupt(int signal) {
   interrupted = 1;
+  ::sigaction(signal, signal == SIGINT ? &before_interrupt : &before_terminate, nullptr);
 }
 
 }  // namespace
@@ -21,14 +25,13 @@ Interrupt::Interrupt() {
   interrupted = 0;
   struct sigaction action {};
   action.sa_handler = OnInterrupt;
-  action.sa_flags = static_cast<int>(SA_RESETHAND);
-  ::sigaction(SIGINT, &action, &before_interrupt_);
-  ::sigaction(SIGTERM, &action, &before_terminate_);
+  ::sigaction(SIGINT, &action, &before_interrupt);
+  ::sigaction(SIGTERM, &action, &before_terminate);
 }
 
 Interrupt::~Interrupt() {
-  ::sigaction(SIGINT, &before_interrupt_, nullptr);
-  ::sigaction(SIGTERM, &before_terminate_, nullptr);
+  ::sigaction(SIGINT, &before_interrupt, nullptr);
+  ::sigaction(SIGTERM, &before_terminate, nullptr);
 }
 
 bool Interrupt::Wait(std::chrono::nanoseconds duration) const {

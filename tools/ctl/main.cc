@@ -14,11 +14,18 @@
 
 namespace {
 
+std::string_view Variable(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+bool IsDumb() {
+  return Variable("TERM") == "dumb";
+}
+
 bool TakesColours() {
-  const char* forbidden = std::getenv("NO_COLOR");
-  const char* terminal = std::getenv("TERM");
-  return ::isatty(STDOUT_FILENO) == 1 && (forbidden == nullptr || *forbidden == '\0') &&
-         terminal != nullptr && std::string_view(terminal) != "dumb";
+  return ::isatty(STDOUT_FILENO) == 1 && Variable("NO_COLOR").empty() &&
+         !Variable("TERM").empty() && !IsDumb();
 }
 
 }  // namespace
@@ -34,7 +41,8 @@ int main(int argc, char** argv) {
                                    .err = err,
                                    .out_is_terminal = ::isatty(STDOUT_FILENO) == 1,
                                    .err_is_terminal = ::isatty(STDERR_FILENO) == 1,
-                                   .colours = TakesColours()};
+                                   .colours = TakesColours(),
+                                   .is_dumb = IsDumb()};
   const int code = ringfort::ctl::Main(std::vector<std::string>(argv + 1, argv + argc), terminal);
   out.flush();
   if (out) return code;

@@ -11,13 +11,15 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/readme_tour_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME bench_script
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR})
+  add_test(NAME on_a_terminal
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/terminal_test.py ${PROJECT_SOURCE_DIR})
   if(NOT RINGFORT_SANITIZE)
     set(python_package ${PROJECT_BINARY_DIR}/python)
   endif()
   add_test(NAME tools_on_a_cluster
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tools_test.py ${PROJECT_SOURCE_DIR} ${python_package})
   add_test(NAME quickstart COMMAND ${PROJECT_SOURCE_DIR}/scripts/quickstart)
-  set_tests_properties(bench_script build_script cluster_script readme_tour quickstart
+  set_tests_properties(bench_script build_script cluster_script on_a_terminal readme_tour quickstart
     tools_on_a_cluster PROPERTIES LABELS integration RUN_SERIAL ON TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
 endif()

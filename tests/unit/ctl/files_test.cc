@@ -81,6 +81,18 @@ TEST(LineReader, JoinsLinesThatAreReadInParts) {
   EXPECT_THAT(LinesOf(a + "\n" + b + "\nc", 1'000'000), ElementsAre("1:" + a, "2:" + b, "3:c"));
 }
 
+// Ctrl-C ends the writer of a pipe, too.
+TEST(LineReader, TakesNoHalfLineForWholeAfterAnInterrupt) {
+  std::array<int, 2> ends{};
+  ASSERT_EQ(::pipe(ends.data()), 0);
+  Result<LineReader> reader = LineReader::Open("/dev/fd/" + std::to_string(ends[0]), 100);
+  ASSERT_TRUE(reader.ok());
+  ASSERT_EQ(::write(ends[1], "key\tval", 7), 7);
+  for (const int end : ends) ::close(end);
+  reader->set_interrupted([] { return true; });
+  EXPECT_EQ(reader->Next().status().code(), Code::kCancelled);
+}
+
 TEST(LineReader, NamesTheFileThatIsNotThere) {
   const Result<LineReader> reader = LineReader::Open("/nowhere/file", 10);
   ASSERT_FALSE(reader.ok());

@@ -9,6 +9,7 @@
 #include "tools/cli/screen_width.h"
 #include "tools/ctl/cluster/latency.h"
 #include "tools/ctl/output/cluster_text.h"
+#include "tools/ctl/output/progress.h"
 #include "tools/ctl/output/text_table.h"
 
 namespace ringfort::ctl {
@@ -197,19 +198,20 @@ void PrintStatus(const Survey& survey, bool shards, std::ostream& out) {
 }
 
 int RunStatus(const cli::CommandLine& line, Client& client, Terminal& terminal) {
-  const auto progress = [&terminal](const Survey& survey) {
-    if (!terminal.err_is_terminal) return;
-    terminal.err << "\r\x1b[K" << survey.with_primary() << " of " << survey.shards.size()
-                 << " shards have a primary; the worst lag is "
-                 << cli::CountText(survey.worst_lag()) << " entries" << std::flush;
+  Progress progress(terminal);
+  const auto show = [&progress](const Survey& survey) {
+    progress.Show(std::to_string(survey.with_primary()) + " of " +
+                  std::to_string(survey.shards.size()) +
+                  " shards have a primary; the worst lag is " + cli::CountText(survey.worst_lag()) +
+                  " entries");
   };
   const bool all = line.Has("wait");
   const bool waits = all || line.Has("wait-primaries");
   Result<Survey> survey =
       waits ? survey::Wait(client, line.Duration(all ? "wait" : "wait-primaries"),
-                           all ? survey::MissingReplicas : survey::MissingPrimaries, progress)
+                           all ? survey::MissingReplicas : survey::MissingPrimaries, show)
             : survey::Take(client, line.Duration("timeout"));
-  if (waits && terminal.err_is_terminal) terminal.err << "\r\x1b[K" << std::flush;
+  progress.Clear();
   if (!survey.ok()) return cli::Fail(terminal.err, "status", survey.status());
   const Latencies latencies =
       line.Switch("latency") ? AskLatencies(client, survey->map.nodes) : Latencies();

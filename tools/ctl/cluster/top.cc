@@ -228,7 +228,7 @@ int RunTop(const cli::CommandLine& line, Client& client, Terminal& terminal) {
   if (!state.ok()) return cli::Fail(terminal.err, "top", state.status());
   if (line.Text("format") == "json") {
     terminal.out << Dumped(TopJson(*state));
-  } else if (line.Switch("once") || !terminal.out_is_terminal) {
+  } else if (line.Switch("once") || !terminal.out_is_terminal || terminal.is_dumb) {
     terminal.out << TopText(*state, MoveRates(), LatenciesOf(client, *state));
   } else {
     Refresh(client, line.Duration("interval"), std::move(state).value(), terminal);

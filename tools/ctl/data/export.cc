@@ -181,6 +181,7 @@ int RunExport(const cli::CommandLine& line, Client& client, Terminal& terminal) 
   Result<OutputFile> output = OutputFile::Open(path);
   if (!output.ok()) return cli::Fail(terminal.err, "export", output.status());
   Progress progress(terminal);
+  if (path == "-" && terminal.out_is_terminal) progress.Hide();
   ProgressState state;
   const cli::Interrupt interrupt;
   const Sink sink{FormatOf(line), &*output, &progress, &state, &interrupt};

@@ -37,6 +37,7 @@ Importer::Importer(Client& client, const ImportOptions& options, RejectedLines& 
       rejected_(rejected) {}
 
 Status Importer::Run(LineReader& lines) {
+  if (lines.is_typed()) progress_.Hide();
   Status result;
   {
     const cli::Interrupt interrupt;

@@ -21,6 +21,10 @@ Status ReadError(const std::string& path, int error) {
                               " (name a file that can be read, or - for standard input)"};
 }
 
+Status Interrupted() {
+  return {Code::kCancelled, "interrupted while waiting for input"};
+}
+
 Result<int> OpenToRead(const std::string& path) {
   if (path == "-") return STDIN_FILENO;
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -64,6 +68,7 @@ LineReader::LineReader(LineReader&& other) noexcept
       consumed_bytes_(other.consumed_bytes_),
       line_number_(other.line_number_),
       returns_(other.returns_),
+      ended_(other.ended_),
       buffer_(std::move(other.buffer_)),
       begin_(other.begin_) {}
 
@@ -76,7 +81,7 @@ Status LineReader::WaitForInput() const {
   constexpr int kLookMs = 50;
   pollfd waited{file_, POLLIN, 0};
   while (::poll(&waited, 1, kLookMs) <= 0) {
-    if (interrupted_()) return {Code::kCancelled, "interrupted while waiting for input"};
+    if (interrupted_()) return Interrupted();
   }
   return Status::Ok();
 }
@@ -84,10 +89,19 @@ Status LineReader::WaitForInput() const {
 Result<bool> LineReader::Fill() {
   buffer_.erase(0, begin_);
   begin_ = 0;
+  if (ended_) return false;  // A terminal would be read on.
   if (Status status = WaitForInput(); !status.ok()) return status;
   Result<std::size_t> got = ReadSome(file_, path_, &buffer_);
   if (!got.ok()) return got.status();
-  return *got > 0;
+  if (*got > 0) return true;
+  // Ctrl-C also ends who writes into the pipe, perhaps in the middle of a line.
+  if (interrupted_ && interrupted_()) return Interrupted();
+  ended_ = true;
+  return false;
+}
+
+bool LineReader::is_typed() const {
+  return ::isatty(file_) == 1;
 }
 
 Result<std::optional<LineReader::Line>> LineReader::Next() {

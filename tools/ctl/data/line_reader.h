@@ -34,7 +34,8 @@ class LineReader {
   LineReader& operator=(LineReader&&) = delete;
   ~LineReader();
 
-  /// Asked every few tens of milliseconds while Next waits for input: true ends it by kCancelled.
+  /// Asked every few tens of milliseconds while Next waits for input, and at the end of the input:
+  /// true ends it by kCancelled.
   void set_interrupted(std::function<bool()> interrupted) { interrupted_ = std::move(interrupted); }
 
   /// None at the end. A last line without a line feed is a line.
@@ -42,6 +43,8 @@ class LineReader {
 
   /// Of a regular file; none for pipes and terminals.
   [[nodiscard]] std::optional<std::uint64_t> total_bytes() const { return total_bytes_; }
+  /// The input is a terminal.
+  [[nodiscard]] bool is_typed() const;
   /// Handed out or skipped so far.
   [[nodiscard]] std::uint64_t consumed_bytes() const { return consumed_bytes_; }
 
@@ -63,6 +66,7 @@ class LineReader {
   std::uint64_t line_number_ = 0;
   /// Lines end with a carriage return and a line feed, as the first did.
   bool returns_ = false;
+  bool ended_ = false;
   std::string buffer_;
   /// Where the next line begins in the buffer.
   std::size_t begin_ = 0;

@@ -78,6 +78,7 @@ void Progress::Show(const std::string& line) {
 }
 
 bool Progress::IsTime() const {
+  if (hidden_) return false;
   return Clock::now() - shown_at_ >= (terminal_.err_is_terminal ? kBarInterval : kLineInterval);
 }
 

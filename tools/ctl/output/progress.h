@@ -35,6 +35,8 @@ class Progress {
   /// Shows the state when it is time to; cheap when it is not.
   void Show(ProgressState state);
   void Show(const std::string& line);
+  /// Nothing is shown from now on: the terminal is in use for the data.
+  void Hide() { hidden_ = true; }
   /// Takes the bar away, so that a line can be printed in its place.
   void Clear();
   [[nodiscard]] std::chrono::milliseconds elapsed() const;
@@ -49,6 +51,7 @@ class Progress {
   Clock::time_point start_;
   Clock::time_point shown_at_;
   bool bar_is_shown_ = false;
+  bool hidden_ = false;
 };
 
 }  // namespace ringfort::ctl

@@ -3,7 +3,10 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <sstream>
+#include <string_view>
+#include <tuple>
 
 #include "tools/ctl/output/text_table.h"
 
@@ -11,10 +14,37 @@ namespace ringfort::ctl {
 namespace {
 
 // The other screen and no cursor; and back.
-constexpr const char* kEnter = "\x1b[?1049h\x1b[?25l";
-constexpr const char* kLeave = "\x1b[?25h\x1b[?1049l";
+constexpr std::string_view kEnter = "\x1b[?1049h\x1b[?25l";
+constexpr std::string_view kLeave = "\x1b[?25h\x1b[?1049l";
+
+void LeaveAndObey(int signal) {
+  const int error = errno;
+  std::ignore = ::write(STDOUT_FILENO, kLeave.data(), kLeave.size());
+  const struct sigaction plain {};
+  struct sigaction own {};
+  ::sigaction(signal, &plain, &own);
+  std::raise(signal);
+  // It was Ctrl-Z, and the process goes on.
+  ::sigaction(signal, &own, nullptr);
+  std::ignore = ::write(STDOUT_FILENO, kEnter.data(), kEnter.size());
+  errno = error;
+}
 
 }  // namespace
+
+Screen::Handlers::Handlers() {
+  struct sigaction action {};
+  action.sa_handler = LeaveAndObey;
+  action.sa_flags = SA_NODEFER | SA_RESTART;
+  for (std::size_t i = 0; i < kSignals.size(); ++i) {
+    ::sigaction(kSignals[i], nullptr, &before_[i]);
+    if (before_[i].sa_handler != SIG_IGN) ::sigaction(kSignals[i], &action, nullptr);
+  }
+}
+
+Screen::Handlers::~Handlers() {
+  for (std::size_t i = 0; i < kSignals.size(); ++i) ::sigaction(kSignals[i], &before_[i], nullptr);
+}
 
 TerminalSize SizeOfTerminal(int fd) {
   ::winsize size{};

@@ -12,6 +12,8 @@ struct Terminal {
   bool err_is_terminal = false;
   /// `out` takes colours, and NO_COLOR (no-color.org) does not forbid them.
   bool colours = false;
+  /// TERM says that no escapes are obeyed.
+  bool is_dumb = false;
 };
 
 }  // namespace ringfort::ctl
