@@ -66,6 +66,7 @@ class Server final : private net::RequestHandler {
         services_(std::move(services)),
         http_listen_(flags.http_listen),
         steps_(flags.slow_request, [this](const std::string& line) { Say(line, &slow_lines_); }) {}
+  // server_disk.cc
   Result<ring::ClusterConfig> OpenAsConfigured();
   Result<ring::ClusterConfig> OpenToJoin();
   /// Asks the cluster to take the node in, or to note where it is now.
@@ -74,8 +75,9 @@ class Server final : private net::RequestHandler {
   Status TellIfMoved(proto::JoinCluster self);
   Status OpenDir(const std::string& cluster_name);
   Status OpenDisk();
-  Status OpenNode(ring::ClusterConfig config);
-  [[nodiscard]] node::NodeOptions MakeNodeOptions(std::uint32_t shards) const;
+  /// The last line of a node that may not go on [log.failed-sync]. No cleaning up: a disk that
+  /// failed is not to be written any more.
+  [[noreturn]] static void StopAtOnce(const Status& status);
   /// The last step of a stop, on a thread of the store that finds no room.
   [[noreturn]] void EndOnFullDisk();
   // server_requests.cc
@@ -86,6 +88,8 @@ class Server final : private net::RequestHandler {
   [[nodiscard]] node::Incoming ForNode(net::IncomingRequest&& request, MonotonicTime begin,
                                        bool may_trace);
   // server.cc
+  Status OpenNode(ring::ClusterConfig config);
+  [[nodiscard]] node::NodeOptions MakeNodeOptions(std::uint32_t shards) const;
   void OnEvent(const std::string& line) { Say(line, &event_lines_); }
   /// A warning, unless there were many of its kind in this second. Thread-safe.
   static void Say(const std::string& line, PerSecond* of_kind);

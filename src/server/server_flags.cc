@@ -89,7 +89,9 @@ DEFINE_bool(
     recover_cluster_from_this_copy, false,
     "instead of a start: begins the meta group anew from this directory's copy, when a majority "
     "of its nodes is gone for good; all other copies of it are void then. Needs --data_dir alone");
-DEFINE_bool(dry_run, false, "with these: says what would be done, and does not do it");
+DEFINE_bool(dry_run, false,
+            "with --bring_back, --accept_old_copies or --recover_cluster_from_this_copy: says what "
+            "would be done, and does not do it");
 DEFINE_string(
     durability, "synced",
     "synced: acknowledged writes are synced on a majority; relaxed: written on a majority, "
@@ -119,7 +121,7 @@ DEFINE_uint32(stop_timeout_s, 30,
               "how long a polite stop waits for other nodes to take over, in seconds");
 DEFINE_uint32(
     memory_mb, 0,
-    "what the node may use, in MiB, at least 128: for the next two, clients' requests and "
+    "what the node may use, in MiB, at least 128: for the cache, memtables, clients' requests and "
     "answers, the log's newest entries and what waits for peers; 0: 60 % of the machine's "
     "or of its control group's memory");
 DEFINE_uint64(
@@ -127,7 +129,8 @@ DEFINE_uint64(
     "what each client may ask of this node in a second, over all its connections; more waits "
     "a quarter of a second, and is then told Overloaded. A client is who it has proved to be, else "
     "where it is. Operators have no limit; 0: nobody has");
-DEFINE_uint64(client_mb_per_s, 0, "the same for the bytes of its requests and answers, in MiB");
+DEFINE_uint64(client_mb_per_s, 0,
+              "as --client_requests_per_s, for the bytes of its requests and answers, in MiB");
 DEFINE_uint32(client_scans, 0, "so many scans each client may have under way here; 0: no limit");
 DEFINE_uint32(client_connections, 0, "so many connections each client may have here; 0: no limit");
 DEFINE_uint32(nodes_on_machine, 1, "how many nodes share the memory that --memory_mb=0 stands for");
@@ -155,57 +158,12 @@ DEFINE_uint32(log_segment_mb, 64, "one file of the log, in MiB, 1 to 4096");
 namespace ringfort::server {
 namespace {
 
-const std::vector<const char*>& OwnFlags() {
-  static const std::vector<const char*> names{"config",
-                                              "node",
-                                              "data_dir",
-                                              "start_empty",
-                                              "bring_back",
-                                              "accept_old_copies",
-                                              "recover_cluster_from_this_copy",
-                                              "dry_run",
-                                              "join",
-                                              "listen",
-                                              "address",
-                                              "http_listen",
-                                              "tls",
-                                              "cluster_secret",
-                                              "plain_clients",
-                                              "unproved_peers",
-                                              "insecure",
-                                              "log_format",
-                                              "log_file",
-                                              "log_level",
-                                              "slow_request_ms",
-                                              "otlp",
-                                              "trace_share",
-                                              "peer_via",
-                                              "zone",
-                                              "weight",
-                                              "join_timeout_s",
-                                              "repair_after_s",
-                                              "durability",
-                                              "reads",
-                                              "io_threads",
-                                              "loop_cpus",
-                                              "lease_ms",
-                                              "heartbeat_ms",
-                                              "election_timeout_ms",
-                                              "stop_timeout_s",
-                                              "memory_mb",
-                                              "client_requests_per_s",
-                                              "client_mb_per_s",
-                                              "client_scans",
-                                              "client_connections",
-                                              "nodes_on_machine",
-                                              "cache_mb",
-                                              "write_buffer_mb",
-                                              "background_mb_per_s",
-                                              "log_mb",
-                                              "log_segment_mb",
-                                              "snapshot_bytes_per_second",
-                                              "disk_reserve_mb"};
-  return names;
+/// Those above, by name. Libraries have flags, too.
+std::vector<gflags::CommandLineFlagInfo> OwnFlags() {
+  std::vector<gflags::CommandLineFlagInfo> flags;
+  gflags::GetAllFlags(&flags);
+  std::erase_if(flags, [](const auto& flag) { return flag.filename != __FILE__; });
+  return flags;
 }
 
 Status Wrong(const std::string& what, const std::string& todo) {
@@ -233,9 +191,8 @@ std::vector<std::string> SplitList(const std::string& list) {
       "  ringfortd --data_dir=DIR --accept_old_copies [--dry_run]\n"
       "  ringfortd --data_dir=DIR --recover_cluster_from_this_copy [--dry_run]\n\n",
       kVersion);
-  for (const char* name : OwnFlags()) {
-    const gflags::CommandLineFlagInfo info = gflags::GetCommandLineFlagInfoOrDie(name);
-    std::printf("  --%s (%s, default %s)\n      %s\n", name, info.type.c_str(),
+  for (const gflags::CommandLineFlagInfo& info : OwnFlags()) {
+    std::printf("  --%s (%s, default %s)\n      %s\n", info.name.c_str(), info.type.c_str(),
                 info.default_value.empty() ? "none" : info.default_value.c_str(),
                 info.description.c_str());
   }
@@ -244,6 +201,7 @@ std::vector<std::string> SplitList(const std::string& list) {
 
 // gflags' own parser prints and exits as it likes; ours says one line and which word is wrong.
 Status SetFlags(int argc, char** argv) {
+  const std::vector<gflags::CommandLineFlagInfo> own = OwnFlags();
   for (int i = 1; i < argc; ++i) {
     std::string_view word = argv[i];
     if (word == "--help" || word == "-h") PrintHelp();
@@ -257,14 +215,14 @@ Status SetFlags(int argc, char** argv) {
     word.remove_prefix(word.starts_with("--") ? 2 : 1);
     const std::size_t equals = word.find('=');
     const std::string name(word.substr(0, equals));
-    const bool known = std::any_of(OwnFlags().begin(), OwnFlags().end(),
-                                   [&](const char* own) { return name == own; });
-    if (!known)
+    const auto flag = std::ranges::find(own, name, &gflags::CommandLineFlagInfo::name);
+    if (flag == own.end()) {
       return Wrong("--" + name + ": there is no such flag", "ringfortd --help lists them");
+    }
     std::string value;
     if (equals != std::string_view::npos) {
       value = word.substr(equals + 1);
-    } else if (gflags::GetCommandLineFlagInfoOrDie(name.c_str()).type == "bool") {
+    } else if (flag->type == "bool") {
       value = "true";
     } else if (i + 1 < argc) {
       value = argv[++i];
@@ -273,7 +231,7 @@ Status SetFlags(int argc, char** argv) {
     }
     if (gflags::SetCommandLineOption(name.c_str(), value.c_str()).empty()) {
       return Wrong("--" + name + "=" + value + ": not a value for this flag",
-                   "it is a " + gflags::GetCommandLineFlagInfoOrDie(name.c_str()).type);
+                   "it is a " + flag->type);
     }
   }
   return Status::Ok();
