@@ -56,13 +56,15 @@ void Engine::FindCluster(const std::vector<std::string>& seeds, MonotonicTime de
       return done(answer.status());
     }
     std::string each;
+    bool is_advised = false;  // An error says itself what to do.
     for (const Node* seed : seeds_) {
+      is_advised = is_advised || !seed->last_error.ok();
       each += (each.empty() ? "" : "; ") + (seed->last_error.ok()
                                                 ? seed->address + ": no answer in time"
                                                 : seed->last_error.message());
     }
-    done({Code::kUnavailable, "no seed answered: " + each +
-                                  " (check the addresses, and that one of these nodes runs)"});
+    if (!is_advised) each += " (check the addresses, and that one of these nodes runs)";
+    done({Code::kUnavailable, "no seed answered: " + each});
   };
   Start(std::move(call));
 }
