@@ -52,7 +52,7 @@ class TestCluster {
   TestCluster(const TestCluster&) = delete;
   TestCluster& operator=(const TestCluster&) = delete;
 
-  /// As Client::Connect; `seeds` may be left out.
+  /// As Client::Connect; `seeds` are ignored, so a service may pass its usual options.
   [[nodiscard]] Result<Client> Connect(ClientOptions options = {});
 
   /// So much time passes. Up to a minute the nodes live through it; a longer time they sleep

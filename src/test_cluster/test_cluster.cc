@@ -15,7 +15,7 @@ TestCluster::~TestCluster() {
 }
 
 Result<Client> TestCluster::Connect(ClientOptions options) {
-  if (options.seeds.empty()) options.seeds = world_->seeds();
+  options.seeds = world_->seeds();
   if (Status status = Client::Check(options); !status.ok()) return status;
   return Client::ConnectOn(std::make_unique<test_cluster::ClientHost>(world_), options);
 }

@@ -95,17 +95,19 @@ bool World::NeedsTime() const {
 }
 
 void World::Run() {
+  const auto may_rest = [this] {
+    now_ = events_.now().time_since_epoch().count();
+    return has_mail_ || !NeedsTime();
+  };
   std::unique_lock lock(mutex_);
   while (!stops_) {
     const std::deque<env::Task> mail = std::exchange(mail_, {});
     has_mail_ = false;
     lock.unlock();
     for (const env::Task& task : mail) task();
-    events_.RunUntil(events_.now());  // What needs no time.
-    events_.RunUntil(MonotonicTime::max(), [this] {
-      now_ = events_.now().time_since_epoch().count();
-      return has_mail_ || !NeedsTime();
-    });
+    do {
+      events_.RunUntil(events_.now());  // What needs no time. A callback may have begun a call.
+    } while (!may_rest() && events_.RunUntil(MonotonicTime::max(), may_rest));
     lock.lock();
     wake_.wait(lock, [this] { return stops_ || !mail_.empty(); });
   }

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <future>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -28,6 +29,19 @@ TEST_F(TestClusterTest, TimePassesByItselfOnlyWhileACallIsUnderWay) {
   EXPECT_EQ(cluster_.Now(), before + 5s);
 }
 
+TEST_F(TestClusterTest, ACallbackMayBeginACall) {
+  ASSERT_TRUE(client_.Put("a", "0").ok());
+  cluster_.Advance(10s);  // None of the client's own calls is left.
+  const auto got = std::make_shared<std::promise<bool>>();
+  std::future<bool> future = got->get_future();
+  client_.AsyncPut("a", "1", {}, [this, got](const Result<Version>&) {
+    client_.AsyncGet("a", {}, [got](const Result<Found>& found) { got->set_value(found.ok()); });
+  });
+  const bool ended = future.wait_for(10s) == std::future_status::ready;
+  cluster_.Advance(1s);  // Or it would hang in its end.
+  EXPECT_TRUE(ended && future.get());
+}
+
 TEST_F(TestClusterTest, AnEntryEndsAfterDaysAtOnce) {
   ASSERT_TRUE(client_.Put("session", "here", {.ttl = 24h}).ok());
   cluster_.Advance(23h);
@@ -35,6 +49,14 @@ TEST_F(TestClusterTest, AnEntryEndsAfterDaysAtOnce) {
   cluster_.Advance(2h);
   EXPECT_EQ(client_.Get("session").status().code(), Code::kNotFound);
   EXPECT_TRUE(client_.Put("session", "again").ok());
+}
+
+TEST_F(TestClusterTest, TheSeedsOfAServiceAreIgnored) {
+  for (const char* seed : {"localhost:7101", "127.0.0.1:7101"}) {
+    Result<Client> client = cluster_.Connect({.seeds = {seed}});
+    ASSERT_TRUE(client.ok());
+    EXPECT_TRUE(client->Put("a", "1").ok());
+  }
 }
 
 TEST_F(TestClusterTest, AFailedCallHasHappenedOrNotAsItsErrorSays) {
