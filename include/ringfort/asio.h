@@ -21,6 +21,7 @@
 // co_await expression: give ScanRange and lists of keys a name before.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -73,21 +74,27 @@ class Waiting {
 };
 
 /// Runs `start` with the options and the token's handler as a Callback<T>. Where the handler can be
-/// cancelled, that stops the call, unless the options bring a stop token of their own.
+/// cancelled, that stops the call, as does a stop token that the options bring.
 template <typename T, typename Token, typename Options, typename Start>
 auto Initiate(Token&& token, Options options, Start start) {
   return boost::asio::async_initiate<Token, void(T)>(
       [options = std::move(options), start = std::move(start)](auto handler) mutable {
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
-        if (slot.is_connected() && !options.stop.stop_possible()) {
+        std::shared_ptr<std::stop_callback<std::function<void()>>> link;
+        if (slot.is_connected()) {
           std::stop_source source;
+          if (options.stop.stop_possible()) {
+            link = std::make_shared<std::stop_callback<std::function<void()>>>(
+                options.stop, [source]() mutable { source.request_stop(); });
+          }
           options.stop = source.get_token();
           slot.assign([source](boost::asio::cancellation_type /*of any kind*/) mutable {
             source.request_stop();
           });
         }
         auto waiting = std::make_shared<Waiting<T, decltype(handler)>>(std::move(handler));
-        start(options, Callback<T>([waiting](T value) { waiting->Complete(std::move(value)); }));
+        start(options,
+              Callback<T>([waiting, link](T value) { waiting->Complete(std::move(value)); }));
         waiting->Started();
       },
       token);

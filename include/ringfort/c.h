@@ -217,6 +217,8 @@ RINGFORT_API void ringfort_batch_check(ringfort_batch* batch, ringfort_bytes sor
 /* The answer, once it is there: at the call's timeout at the latest. Never NULL. In a callback it
  * does not wait for a call that has not ended, which is RINGFORT_INVALID_ARGUMENT. */
 RINGFORT_API const ringfort_answer* ringfort_call_wait(ringfort_call* call);
+/* Waits for at most so many milliseconds. Not 0: ringfort_call_wait would return at once now. */
+RINGFORT_API int ringfort_call_wait_for(ringfort_call* call, uint32_t ms);
 /* Calls `callback` once, with the answer, which is valid until it returns: on a thread of the
  * library, which it must not block, or at once when the answer is there. At most one for a call. It
  * is called also when the call is released before. */

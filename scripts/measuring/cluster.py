@@ -99,6 +99,15 @@ class Cluster:
     def Pids(self):
         return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]
 
+    @contextlib.contextmanager
+    def Frozen(self):
+        """All nodes stand still for as long as the block runs."""
+        with contextlib.ExitStack() as frozen:
+            for pid in self.Pids():
+                os.kill(pid, signal.SIGSTOP)
+                frozen.callback(os.kill, pid, signal.SIGCONT)
+            yield
+
     def Bench(self, *words):
         return json.loads(Output([BIN / "ringfort-bench", *words, "--format=json"], env=self.env) or "{}")
 

@@ -1,6 +1,7 @@
 // The C interface. Each call is an Async call of ringfort::Client whose answer many may wait for.
 #include "ringfort/c.h"
 
+#include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -74,11 +75,18 @@ class Future {
   }
 
   const ringfort_answer* Wait() {
-    if (fork_mark_ != nullptr && fork_mark_->in_child()) return &InChild();
+    if (in_child()) return &InChild();
     std::unique_lock lock(mutex_);
     if (!ended_ && callbacks_here > 0) return &InsideCallback();
     changed_.wait(lock, [this] { return ended_; });
     return &answer_;
+  }
+
+  /// Whether Wait returns at once now.
+  bool WaitFor(std::chrono::milliseconds most) {
+    if (in_child() || callbacks_here > 0) return true;
+    std::unique_lock lock(mutex_);
+    return changed_.wait_for(lock, most, [this] { return ended_; });
   }
 
   void Then(Callback callback, void* context) {
@@ -94,6 +102,7 @@ class Future {
   }
 
  private:
+  [[nodiscard]] bool in_child() const { return fork_mark_ != nullptr && fork_mark_->in_child(); }
   static const ringfort_answer& InChild() {
     static const ringfort_answer answer{
         Status(Code::kInvalidArgument,
@@ -140,9 +149,14 @@ namespace {
 template <typename Start>
 ringfort_call* Begin(const ringfort_client* client, const ringfort_options* given,
                      std::uint32_t known_flags, Start start) {
-  auto* call =
-      new ringfort_call{std::make_shared<Future>(client == nullptr ? nullptr : client->fork_mark)};
-  const Result<ringfort_options> options = Read(given, known_flags);
+  const bool is_forked = client != nullptr && client->fork_mark->in_child();
+  auto* call = new ringfort_call{
+      std::make_shared<Future>(client == nullptr || is_forked ? nullptr : client->fork_mark)};
+  const Result<ringfort_options> options =
+      is_forked ? Status(Code::kInvalidArgument,
+                         "this process was forked from the one that connected the client (connect "
+                         "a client of its own after fork)")
+                : Read(given, known_flags);
   if (!options.ok()) {
     call->future->Set(AnswerOf(options.status()));
     return call;
@@ -379,6 +393,10 @@ void ringfort_batch_check(ringfort_batch* batch, ringfort_bytes sort_key,
 
 const ringfort_answer* ringfort_call_wait(ringfort_call* call) {
   return call->future->Wait();
+}
+
+int ringfort_call_wait_for(ringfort_call* call, uint32_t ms) {
+  return call->future->WaitFor(std::chrono::milliseconds(ms)) ? 1 : 0;
 }
 
 void ringfort_call_then(ringfort_call* call,

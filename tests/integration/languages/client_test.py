@@ -109,6 +109,33 @@ class ClientTest(unittest.TestCase):
             numbers = sorted(pool.map(lambda _: self.store.increment("together"), range(200)))
         self.assertEqual(numbers, list(range(1, 201)))
 
+    def test_threads_share_a_batch(self):
+        def fill(batch, thread):
+            for i in range(500):
+                batch.put(f"{thread}/{i}", b"v" * 1000)
+
+        for _ in range(10):
+            batch = ringfort.Batch("shared")
+            with concurrent.futures.ThreadPoolExecutor(8) as pool:
+                list(pool.map(fill, [batch] * 8, range(8)))
+            self.store.write(batch)
+            self.assertEqual(len(list(self.store.scan("shared", keys_only=True))), 4000)
+            self.store.delete_range("shared")
+
+    def test_a_client_is_closed_while_other_threads_use_it(self):
+        def work(store):
+            with self.assertRaises(ringfort.Error):
+                while True:
+                    store.put("closing", b"v" * 1_000_000)
+
+        for _ in range(30):
+            with concurrent.futures.ThreadPoolExecutor(8) as pool:
+                with ringfort.connect(os.environ["RINGFORT_SEEDS"]) as store:
+                    ends = [pool.submit(work, store) for _ in range(8)]
+                    time.sleep(0.002)
+                for end in ends:
+                    end.result()
+
     def test_what_makes_no_sense_is_refused(self):
         with self.assertRaises(ringfort.TooLarge):
             self.store.put("k" * 2000, "")
@@ -127,7 +154,9 @@ class ClientTest(unittest.TestCase):
         if child == 0:
             try:
                 self.store.get("forked")
-            except ringfort.InvalidArgument:
+            except ringfort.InvalidArgument as error:
+                if error.effect != ringfort.Effect.NOT_APPLIED:
+                    os._exit(3)
                 with ringfort.connect(os.environ["RINGFORT_SEEDS"]) as own:
                     os._exit(0 if own.get("forked").value == b"1" else 2)
             os._exit(1)

@@ -3,11 +3,9 @@
 usage: terminal_test.py ROOT       (RINGFORT_BIN_DIR names the folder of the binaries)
 """
 
-import contextlib
 import os
 import pty
 import select
-import signal
 import subprocess
 import sys
 import time
@@ -73,10 +71,7 @@ class TerminalTest(unittest.TestCase):
         self.shell.Type("ringfortctl top --interval=200ms --timeout=30s\n")
         self.shell.Expect(OTHER_SCREEN)
         self.addCleanup(self.cluster.Ctl, "status", "--wait=60s")
-        with contextlib.ExitStack() as frozen:
-            for pid in self.cluster.Pids():
-                os.kill(pid, signal.SIGSTOP)
-                frozen.callback(os.kill, pid, signal.SIGCONT)
+        with self.cluster.Frozen():
             for _ in range(2):
                 time.sleep(0.4)
                 self.shell.Type(CTRL_C)

@@ -12,6 +12,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 import unittest
 
 sys.path[:0] = [sys.argv[1] + "/scripts", *sys.argv[2:]]
@@ -59,9 +60,7 @@ class ToolsTest(unittest.TestCase):
         self.addCleanup(self.Ctl, "status", "--wait=60s")
         with self.Begin("export", "-", "--timeout=30s") as export, contextlib.ExitStack() as frozen:
             export.stdout.read(1)
-            for pid in self.cluster.Pids():
-                os.kill(pid, signal.SIGSTOP)
-                frozen.callback(os.kill, pid, signal.SIGCONT)
+            frozen.enter_context(self.cluster.Frozen())
             with self.assertRaises(subprocess.TimeoutExpired):
                 export.communicate(timeout=1)  # It writes what it has, and then waits.
             export.send_signal(signal.SIGINT)
@@ -106,6 +105,17 @@ class ToolsTest(unittest.TestCase):
                 out, err = run.communicate()
                 self.assertEqual((run.returncode, out), (5 if command == ["doctor"] else 1, ""))
                 self.assertIn("service is readwrite and may not", err)
+
+    @unittest.skipIf(SANITIZED, "the interpreter has no sanitizer")
+    def test_python_heeds_a_signal_while_no_node_answers(self):
+        ringfort = importlib.import_module("ringfort")
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, signal.default_int_handler))
+        self.addCleanup(self.Ctl, "status", "--wait=60s")
+        with ringfort.connect("127.0.0.1:7101", tls=str(self.cluster.certs / "admin")) as store, self.cluster.Frozen():
+            began = time.monotonic()
+            signal.setitimer(signal.ITIMER_REAL, 0.2)
+            self.assertRaises(KeyboardInterrupt, store.get, "key", timeout=20)
+            self.assertLess(time.monotonic() - began, 10)
 
     @unittest.skipIf(SANITIZED, "the interpreter has no sanitizer")
     def test_python_renews_a_minted_token(self):

@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/bind_executor.hpp>
+#include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -13,6 +15,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -39,6 +42,27 @@ TEST_F(AsioTest, Future) {
   EXPECT_TRUE(put.get().ok());
   std::future<Result<Version>> refused = AsyncPut(*client_, "", "v", {}, boost::asio::use_future);
   EXPECT_EQ(refused.get().status().code(), Code::kInvalidArgument);
+}
+
+TEST_F(AsioTest, ASlotAndAStopTokenBothCancel) {
+  node_.Hold();
+  for (const bool by_slot : {true, false}) {
+    std::stop_source own;
+    boost::asio::cancellation_signal signal;
+    std::promise<Code> promise;
+    std::future<Code> ended = promise.get_future();
+    auto done = [promise = std::move(promise)](const Result<Found>& found) mutable {
+      promise.set_value(found.status().code());
+    };
+    AsyncGet(*client_, "k", {.timeout = std::chrono::seconds(5), .stop = own.get_token()},
+             boost::asio::bind_cancellation_slot(signal.slot(), std::move(done)));
+    if (by_slot) {
+      signal.emit(boost::asio::cancellation_type::terminal);
+    } else {
+      own.request_stop();
+    }
+    EXPECT_EQ(ended.get(), Code::kCancelled) << by_slot;
+  }
 }
 
 TEST_F(AsioTest, CallbackThatCanOnlyBeMovedOnItsExecutor) {

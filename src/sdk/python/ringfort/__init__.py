@@ -6,6 +6,7 @@
 
 Every call ends at its timeout at the latest, whatever the cluster does. An error is a subclass of ringfort.Error,
 whose `effect` says whether a write has happened. Writes happen once, however often the library had to send them.
+Ctrl-C, or a signal handler that raises, ends the wait for any call but `connect`; a write may then still happen.
 """
 
 from __future__ import annotations
@@ -185,6 +186,16 @@ class Batch:
         return self
 
 
+class _Handle:
+    """The library's client. It is closed when the last thread that begins a call with it has let go."""
+
+    def __init__(self, pointer):
+        self._as_parameter_ = pointer
+
+    def __del__(self, close=_c.library.ringfort_close):
+        close(self._as_parameter_)
+
+
 class Client:
     """A connection to a cluster, made by `connect`. All methods may be called from many threads at once.
 
@@ -192,7 +203,7 @@ class Client:
     seconds, from 0.001 to 100 years; None: for ever."""
 
     def __init__(self, handle):
-        self._handle = handle
+        self._handle = _Handle(handle)
 
     def __enter__(self) -> Client:
         return self
@@ -200,16 +211,12 @@ class Client:
     def __exit__(self, *_):
         self.close()
 
-    def __del__(self):
-        self.close()
-
     def __reduce__(self):
         raise TypeError("a Client cannot be copied or pickled (connect again)")
 
     def close(self) -> None:
-        """Ends what is under way. No other thread may be in a call. Again: nothing."""
-        handle, self._handle = self.__dict__.get("_handle"), None
-        _c.library.ringfort_close(handle)
+        """Ends what is under way, also in other threads. Again: nothing."""
+        self._handle = None
 
     def set_token(self, token: str) -> None:
         """Replaces the token that `connect` was given. Call it half a minute before the old one ends."""
@@ -301,9 +308,14 @@ class Client:
             yield from entries
 
     def _call(self, name, *arguments, end, **absent):
-        if self._handle is None:
+        handle = self._handle
+        if handle is None:
             raise InvalidArgument("InvalidArgument", "the client is closed (connect another one)")
-        return _end(getattr(_c.library, f"ringfort_{name}")(self._handle, *arguments), end, **absent)
+        try:
+            call = getattr(_c.library, f"ringfort_{name}")(handle, *arguments)
+        finally:
+            del handle  # Waiting needs no client.
+        return _end(call, end, **absent)
 
     def _many(self, name, kind, given, options, read):
         return self._call(name, (kind * len(given))(*given), len(given), options, end=lambda answer: [
@@ -313,6 +325,8 @@ class Client:
 def _end(call, read, **absent):
     """Waits for the answer, reads it and frees the call. `absent`: what stands for an entry that is not there."""
     try:
+        while not _c.library.ringfort_call_wait_for(call, 100):
+            pass  # Python runs the handlers of signals.
         answer = _c.library.ringfort_call_wait(call)
         error = _error(answer)
         if error is None:

@@ -98,6 +98,7 @@ def _declare():
         "batch_delete_range": (None, handle, ctypes.POINTER(Range)),
         "batch_check": (None, handle, Bytes, options),
         "call_wait": (handle, handle),
+        "call_wait_for": (ctypes.c_int, handle, ctypes.c_uint32),
         "call_free": (None, handle),
         "answer_code": (ctypes.c_int, handle),
         "answer_message": (ctypes.c_char_p, handle),
@@ -116,7 +117,11 @@ def _declare():
         "code_name": (ctypes.c_char_p, ctypes.c_int),
         "library_version": (ctypes.c_char_p,),
     }
+    # What touches a batch keeps the interpreter's lock, so threads may share one. None of it waits.
+    locked = ctypes.PyDLL(library._name)
     for name, (result, *arguments) in signatures.items():
+        if name.startswith("batch_") or name == "write":
+            setattr(library, f"ringfort_{name}", getattr(locked, f"ringfort_{name}"))
         function = getattr(library, f"ringfort_{name}")
         function.restype = result
         function.argtypes = arguments
