@@ -7,9 +7,9 @@ endif()
 # with a violation that holds one of these words (a pattern of grep -E).
 function(ringfort_chaos_test name)
   cmake_parse_arguments(ARG "" "FINDS;TIMEOUT" "ARGUMENTS" ${ARGN})
-  set(out ${CMAKE_CURRENT_BINARY_DIR}/${name})
+  set(out ${name})  # Below where the test runs: a whole path may have a space in it.
   list(JOIN ARG_ARGUMENTS " " arguments)
-  set(run "$<TARGET_FILE:ringfort-chaos> run --out=${out} ${arguments}")
+  set(run "\"$<TARGET_FILE:ringfort-chaos>\" run --out=${out} ${arguments}")
   if(ARG_FINDS)
     set(run "if ${run} --keep-data; then exit 1; else grep -Eq '\"what\".*(${ARG_FINDS})' ${out}/report.json; fi")
   endif()
@@ -44,5 +44,5 @@ foreach(name IN LISTS RINGFORT_PLANTED_NODES)
   string(REGEX REPLACE "^Chaos: " "" hunt "${hunt}")
   separate_arguments(hunt)
   ringfort_chaos_test(chaos_finds_${name}
-    ARGUMENTS --ringfortd=$<TARGET_FILE:ringfortd-${name}> ${hunt} FINDS "${told_wrong}" TIMEOUT 900)
+    ARGUMENTS "\"--ringfortd=$<TARGET_FILE:ringfortd-${name}>\"" ${hunt} FINDS "${told_wrong}" TIMEOUT 900)
 endforeach()

@@ -6,6 +6,7 @@ usage: readme_test.py ROOT PROGRAMS
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -23,7 +24,7 @@ class ReadmeTest(unittest.TestCase):
             env = dict(os.environ, RINGFORT_BIN_DIR=str(PROGRAMS), TMPDIR=scratch)
             for line in block.splitlines():
                 command = re.sub(r"\s+#.*", "", line)
-                for said, tried in (("build/release/bin", str(PROGRAMS)), ("/tmp/chaos", scratch + "/chaos"),
+                for said, tried in (("build/release/bin", shlex.quote(str(PROGRAMS))), ("/tmp/chaos", scratch + "/chaos"),
                                     (r"--seconds=\d+", "--seconds=6"), (r"--times=\d+", "--times=1 --kinds=kill")):
                     command = re.sub(said, tried, command)
                 with self.subTest(command=command):

@@ -22,10 +22,7 @@ using Clock = std::chrono::steady_clock;
 class FaultyDisk : public Accounting {
  protected:
   void SetUp() override {
-    // A sanitizer's runtime wants to come first, and does not care for these calls.
-    cluster_.RunUnder({"/usr/bin/env", "ASAN_OPTIONS=verify_asan_link_order=0",
-                       std::string("LD_PRELOAD=") + RINGFORT_MACHINE_SHIM,
-                       std::string(chaos::kMachineFile) + "=" + machine_.file()});
+    cluster_.RunUnder(machine_.RunWith(RINGFORT_MACHINE_SHIM));
     cluster_.AddFlags({"--write_buffer_mb=8"});
     Accounting::SetUp();
   }

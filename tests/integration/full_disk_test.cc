@@ -18,6 +18,7 @@
 #include <string>
 
 #include "tests/integration/local_cluster.h"
+#include "tools/chaos/separate_machines.h"
 
 namespace ringfort::integration {
 namespace {
@@ -28,13 +29,8 @@ using Clock = std::chrono::steady_clock;
 
 /// Makes this process's mounts its own. Not ok: why the machine does not allow it.
 std::string OwnMounts() {
-  const uid_t uid = ::getuid();
-  if (::unshare(CLONE_NEWNS) != 0) {
-    if (::unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0) {
-      return std::string("no mount namespace: ") + std::strerror(errno);
-    }
-    std::ofstream("/proc/self/uid_map") << "0 " << uid << " 1";
-  }
+  if (!chaos::Unshare(CLONE_NEWNS))
+    return std::string("no mount namespace: ") + std::strerror(errno);
   if (::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0) {
     return std::string("no private mounts: ") + std::strerror(errno);
   }

@@ -151,7 +151,7 @@ TEST(AbsentLogs, OnAllNodesLoseNothing) {
   for (const std::uint32_t node : {1U, 2U, 3U}) {
     const auto dir = cluster.data_dir(node);
     std::filesystem::rename(dir / "log", dir / "unmounted");
-    std::filesystem::create_directory(dir / "log");
+    std::filesystem::create_directory(dir / "log", /*with the rights of*/ dir / "unmounted");
   }
   cluster.StartAll();
   for (const std::uint32_t node : {1U, 2U, 3U}) {

@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -24,6 +25,18 @@ Machine::Machine(std::string file) : file_(std::move(file)) {
 
 Machine::~Machine() {
   ::munmap(faults_, sizeof(MachineFaults));
+}
+
+std::vector<std::string> Machine::RunWith(const std::filesystem::path& shim) const {
+  std::string folders = shim.parent_path().string();
+  const char* const own = std::getenv("LD_LIBRARY_PATH");
+  if (own != nullptr && *own != '\0') folders += std::string(":") + own;
+  return {"/usr/bin/env",
+          // A sanitizer's runtime wants to come first, and does not care for what the shim plays.
+          "ASAN_OPTIONS=verify_asan_link_order=0",
+          // A space would cut a path in LD_PRELOAD in two.
+          "LD_LIBRARY_PATH=" + folders, "LD_PRELOAD=" + shim.filename().string(),
+          std::string(kMachineFile) + "=" + file_};
 }
 
 void Machine::SetSyncs(const std::string& part, std::int32_t fault) {

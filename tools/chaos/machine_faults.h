@@ -6,7 +6,9 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <string>
+#include <vector>
 
 namespace ringfort::chaos {
 
@@ -49,7 +51,9 @@ class Machine {
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
 
-  [[nodiscard]] const std::string& file() const { return file_; }
+  /// The words that run a program on this machine, to stand before its own. `shim`: the library
+  /// that is preloaded, with no ':' or ';' in its path.
+  [[nodiscard]] std::vector<std::string> RunWith(const std::filesystem::path& shim) const;
 
   /// `part` of a path, such as "log/"; empty: all.
   void StallSyncs(const std::string& part) { SetSyncs(part, MachineFaults::kStalls); }

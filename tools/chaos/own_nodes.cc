@@ -1,10 +1,11 @@
 #include "tools/chaos/own_nodes.h"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_future.hpp>
 #include <csignal>
-#include <cstdlib>
 #include <fstream>
+#include <iterator>
 #include <thread>
 #include <utility>
 
@@ -15,12 +16,6 @@ namespace ringfort::chaos {
 namespace {
 
 constexpr const char* kShim = "libringfort_machine_shim.so";
-
-/// The folder, and then where this process looks for libraries.
-std::string LibraryPath(const std::filesystem::path& first) {
-  const char* const own = std::getenv("LD_LIBRARY_PATH");
-  return first.string() + (own == nullptr || *own == '\0' ? "" : std::string(":") + own);
-}
 
 }  // namespace
 
@@ -142,15 +137,10 @@ void OwnNodes::Start(std::uint32_t id, const std::vector<std::string>& flags) {
   if (node.process != nullptr) return;
   std::vector<std::string> words;
   if (machines_ != nullptr) words = machines_->RunOn(id);
+  std::ranges::move(node.machine->RunWith(options_.programs / kShim), std::back_inserter(words));
   words.insert(
       words.end(),
-      {"/usr/bin/env",
-       // A sanitizer's runtime wants to come first, and does not care for what the library plays.
-       "ASAN_OPTIONS=verify_asan_link_order=0",
-       // A space would cut a path in LD_PRELOAD in two.
-       "LD_LIBRARY_PATH=" + LibraryPath(options_.programs), std::string("LD_PRELOAD=") + kShim,
-       std::string(kMachineFile) + "=" + node.machine->file(),
-       (options_.server.empty() ? options_.programs / "ringfortd" : options_.server).string(),
+      {(options_.server.empty() ? options_.programs / "ringfortd" : options_.server).string(),
        "--node=" + std::to_string(id), "--data_dir=" + DataDir(id).string(),
        "--nodes_on_machine=" + std::to_string(options_.nodes + options_.spares)});
   if (certificates_) {

@@ -25,24 +25,28 @@ std::string NamespaceOf(const Process& process) {
   return NamespaceOf(std::to_string(process.pid()));
 }
 
-/// Without root: in a user namespace of its own a process may do the same.
-bool EnterAsAnybody() {
+}  // namespace
+
+bool Unshare(int namespaces) {
+  if (::unshare(namespaces) == 0) return true;
   const uid_t uid = ::geteuid();
   const gid_t gid = ::getegid();
-  if (::unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0) return false;
+  if (::unshare(CLONE_NEWUSER | namespaces) != 0) return false;
   std::ofstream("/proc/self/setgroups") << "deny";
   std::ofstream("/proc/self/gid_map") << "0 " << gid << " 1";
   std::ofstream("/proc/self/uid_map") << "0 " << uid << " 1";
   return ::geteuid() == 0;
 }
 
-}  // namespace
-
 std::string SeparateMachines::Enter() {
-  if (::unshare(CLONE_NEWNET) != 0 && !EnterAsAnybody()) {
+  if (!Unshare(CLONE_NEWNET)) {
     return std::string("this process may not make network namespaces: ") + std::strerror(errno) +
            " (run the test as root, or allow user namespaces)";
   }
+  // Only root has these in his path.
+  const char* const path = std::getenv("PATH");
+  ::setenv("PATH", (std::string(path == nullptr ? "/usr/bin" : path) + ":/usr/sbin:/sbin").c_str(),
+           1);
   for (const char* tool : {"ip -Version", "nft --version", "nsenter --version"}) {
     const std::string command = std::string(tool) + " >/dev/null";
     RF_CHECK(std::system(command.c_str()) == 0) << tool << " does not run: run scripts/setup";

@@ -13,6 +13,10 @@
 
 namespace ringfort::chaos {
 
+/// Gives this process new namespaces of these kinds (CLONE_NEWNET, ...). Without root it first
+/// becomes root in a user namespace, for which it must have one thread. False: see errno.
+bool Unshare(int namespaces);
+
 /// The calling thread, and those that it starts from then on, move to the switch. All of it goes
 /// with the process: one that aborts leaves nothing behind. The kernel does what it does to a real
 /// link. Links can be cut, lose packets, and delay and reorder them; they have no rate.

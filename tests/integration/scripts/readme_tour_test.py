@@ -6,6 +6,7 @@ usage: readme_tour_test.py ROOT       (RINGFORT_BIN_DIR names the folder of the 
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -20,7 +21,7 @@ class ReadmeTourTest(unittest.TestCase):
         tour = re.search(rf"^<!-- tested: {name} -->\n```sh\n(.*?)^```$", (ROOT / "README.md").read_text(),
                          re.MULTILINE | re.DOTALL)[1]
         # The one thing that differs from what a newcomer types: which build is tried.
-        tour, replaced = re.subn("build/release/bin", os.environ["RINGFORT_BIN_DIR"], tour)
+        tour, replaced = re.subn("build/release/bin", shlex.quote(os.environ["RINGFORT_BIN_DIR"]), tour)
         self.assertGreater(replaced, 0)
         with tempfile.TemporaryDirectory() as folder:
             tour = tour.replace("build/cluster", f"{folder}/cluster")

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <cstdint>
 #include <cstdlib>
@@ -25,6 +26,7 @@ namespace fs = std::filesystem;
 class StoresTest : public testing::Test {
  protected:
   StoresTest() {
+    ::umask(022);  // A node refuses folders that a group can write.
     std::string name = (fs::temp_directory_path() / "ringfort-stores-XXXXXX").string();
     RF_CHECK(::mkdtemp(name.data()) != nullptr);
     scratch_ = name;
