@@ -35,4 +35,10 @@ bool WriteAll(int descriptor, std::string_view bytes) {
   return true;
 }
 
+void WriteLastWords(std::string_view text) {
+  pollfd ready{STDERR_FILENO, POLLOUT, 0};
+  constexpr int kWaitMs = 100;
+  if (::poll(&ready, 1, kWaitMs) > 0) WriteAll(STDERR_FILENO, text);
+}
+
 }  // namespace ringfort

@@ -21,4 +21,8 @@ bool MayTryAgain(int descriptor, Direction direction);
 /// Writes everything, waiting for who reads; false, with errno, at the first error. Thread-safe.
 bool WriteAll(int descriptor, std::string_view bytes);
 
+/// Writes why the process ends to standard error. Where nobody reads that, it gives up after
+/// 100 ms: a process that hangs is worse than one that ends without a word. Thread-safe.
+void WriteLastWords(std::string_view text);
+
 }  // namespace ringfort

@@ -3,10 +3,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <set>
 #include <utility>
 
+#include "base/descriptors.h"
 #include "meta/meta_primary.h"
 #include "net/clocks.h"
 #include "node/meta_recovery.h"
@@ -19,7 +19,7 @@ namespace ringfort::server {
 namespace {
 
 [[noreturn]] void EndAtOnce(const Status& status) {
-  std::fprintf(stderr, "error: ringfortd: %s\n", status.message().c_str());
+  WriteLastWords("error: ringfortd: " + status.message() + "\n");
   ::_exit(1);
 }
 

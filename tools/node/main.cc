@@ -27,7 +27,7 @@ namespace {
 constexpr std::chrono::seconds kEndMax{8};
 
 int Fail(const Status& status, int exit_code) {
-  std::fprintf(stderr, "error: ringfortd: %s\n", status.message().c_str());
+  WriteLastWords("error: ringfortd: " + status.message() + "\n");
   return exit_code;
 }
 

@@ -4,6 +4,7 @@ usage: tools_test.py ROOT [PYTHON_PACKAGE]      (RINGFORT_BIN_DIR names the fold
 """
 
 import contextlib
+import fcntl
 import importlib
 import json
 import os
@@ -37,6 +38,13 @@ class ToolsTest(unittest.TestCase):
 
     def test_status_tells_of_certificates(self):
         self.assertIn("in 364 days", self.Ctl("status"))
+
+    def test_a_start_that_fails_ends_though_nobody_reads_why(self):
+        unread, full = os.pipe()
+        self.addCleanup(os.close, unread)
+        self.addCleanup(os.close, full)
+        os.write(full, bytes(fcntl.fcntl(full, fcntl.F_GETPIPE_SZ)))
+        self.assertEqual(subprocess.run([BIN / "ringfortd", "--no_such_flag"], stderr=full, timeout=20, check=False).returncode, 2)
 
     def test_tls_1_2_is_refused(self):
         context = ssl.create_default_context()
@@ -97,6 +105,13 @@ class ToolsTest(unittest.TestCase):
             self.assertEqual(verify.returncode == 0, is_good, verify.stderr)
         with self.Begin("certs", "node", self.cluster.certs, "8", "--hosts=URI:spiffe://measured/node/1") as run:
             self.assertIn("neither a DNS name nor an IP address", run.communicate()[1])
+
+    def test_a_node_that_comes_later_knows_what_was_revoked(self):
+        certs = self.cluster.home / "other-certs"
+        for words in ("init", certs, "other"), ("node", certs, "1"), ("client", certs, "cart"), ("revoke", certs, "cart"), ("node", certs, "2"):
+            self.Ctl("certs", *words)
+        for node in "node-1", "node-2":
+            self.assertEqual((certs / node / "crl.pem").read_text(), (certs / "crl.pem").read_text())
 
     def test_who_may_not_see_nodes_is_not_told_that_they_are_down(self):
         service = self.cluster.Client("service")

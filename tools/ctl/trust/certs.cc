@@ -76,6 +76,17 @@ Status CopyTokenKeys(const std::string& from, const std::string& to) {
   return {Code::kIoError, "cannot copy the keys for tokens to " + to + ": " + error.message()};
 }
 
+/// A node without the list takes every certificate that was revoked.
+Status CopyRevoked(const fs::path& from, const fs::path& to) {
+  std::error_code error;
+  if (fs::exists(from / tls::kRevokedFile, error)) {
+    fs::copy_file(from / tls::kRevokedFile, to / tls::kRevokedFile,
+                  fs::copy_options::overwrite_existing, error);
+  }
+  if (!error) return Status::Ok();
+  return {Code::kIoError, "cannot write into " + to.string() + ": " + error.message()};
+}
+
 int RunInit(const cli::CommandLine& line, Terminal& terminal) {
   const std::string& dir = line.words()[0];
   const Status made = tls::MakeAuthority(dir, line.words()[1], LifeOf(line));
@@ -95,6 +106,7 @@ int Make(const cli::CommandLine& line, Terminal& terminal, auth::Identity identi
   const std::string dir = line.Has("out") ? line.Text("out") : authority + "/" + own;
   Status made = tls::MakeCertificate(authority, dir, std::move(identity), LifeOf(line), hosts);
   if (made.ok() && is_node) made = CopyTokenKeys(authority, dir);
+  if (made.ok() && is_node) made = CopyRevoked(authority, dir);
   if (!made.ok()) return Fail(line, terminal, made);
   terminal.out << "made " << dir
                << (is_node ? ": start the node with --tls=" : ": give it as --tls=") << dir << "\n";
@@ -121,13 +133,8 @@ int RunRevoke(const cli::CommandLine& line, Terminal& terminal) {
   std::error_code error;
   for (const auto& node : fs::directory_iterator(authority, error)) {
     if (!node.path().filename().string().starts_with("node-") || !node.is_directory()) continue;
-    fs::copy_file(fs::path(authority) / tls::kRevokedFile, node.path() / tls::kRevokedFile,
-                  fs::copy_options::overwrite_existing, error);
-    if (error) {
-      return Fail(
-          line, terminal,
-          {Code::kIoError, "cannot write into " + node.path().string() + ": " + error.message()});
-    }
+    const Status copied = CopyRevoked(authority, node.path());
+    if (!copied.ok()) return Fail(line, terminal, copied);
   }
   terminal.out << "revoked. Nodes close its connections within seconds once " << authority << "/"
                << tls::kRevokedFile << " lies in their --tls directories; it does in " << authority
