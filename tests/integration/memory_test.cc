@@ -82,10 +82,11 @@ class Memory : public testing::Test {
     ASSERT_TRUE(client_->Put(small_, "v").ok());
   }
   /// The most that the node ever had in memory.
-  std::uint64_t PeakMiB() {
+  std::uint64_t PeakMiB() { return MiBOf("VmHWM:"); }
+  std::uint64_t MiBOf(std::string_view name) {
     std::ifstream status("/proc/" + std::to_string(cluster_.pid(1)) + "/status");
     for (std::string line; std::getline(status, line);) {
-      if (line.starts_with("VmHWM:")) return std::strtoull(line.c_str() + 6, nullptr, 10) >> 10;
+      if (line.starts_with(name)) return std::stoull(line.substr(name.size())) >> 10;
     }
     ADD_FAILURE() << "the node does not run: " << cluster_.Output(1);
     return 0;
@@ -175,6 +176,16 @@ TEST_F(Memory, FarMoreWritesThanItCanTake) {
   ExpectOthersServed(seconds(8));
   stop = true;
   EXPECT_TRUE(Eventually(seconds(20), [&] { return running == 0; }));
+}
+
+TEST_F(Memory, WhatLargeValuesHaveUsedIsGivenBack) {
+  if (kSanitized) GTEST_SKIP() << "that build has another allocator";
+  const std::uint64_t before = MiBOf("RssAnon:");
+  const std::string value(limits::kValueMax, 'v');
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(client_->Put("large", value).ok());
+  const std::uint64_t used = MiBOf("RssAnon:") - before;
+  EXPECT_TRUE(Eventually(seconds(30), [&] { return MiBOf("RssAnon:") < before + used / 2; }))
+      << before << " MiB, then " << used << " more, and now " << MiBOf("RssAnon:");
 }
 
 TEST_F(Memory, ThousandsOfIdleClients) {
