@@ -91,6 +91,15 @@ Result<std::unique_ptr<DataDir>> DataDir::OpenStopped(const std::string& path) {
     return Status(Code::kInvalidArgument,
                   path + ": it is no node's data directory (give the right --data_dir)");
   }
+  // Also a dry run has RocksDB write files, which would be root's under sudo.
+  if (struct stat facts{};
+      ::stat((path + "/identity").c_str(), &facts) == 0 && facts.st_uid != ::geteuid()) {
+    const std::string user = std::to_string(facts.st_uid);
+    return Status(Code::kInvalidArgument,
+                  path + ": its node runs as user " + user +
+                      ", who could not read what this writes (run it as that user: sudo -u '#" +
+                      user + "' ringfortd ...)");
+  }
   return Open(path, NodeId(identity.node()), "");
 }
 
@@ -260,6 +269,13 @@ Status DataDir::FinishQuarantine() {
     const bool moved = std::filesystem::exists(QuarantineOf(store), error);
     if (!error && !moved && (absent->empty() || leads_nowhere)) {
       std::filesystem::rename(store, QuarantineOf(store), error);
+    }
+    if (error == std::errc::device_or_resource_busy) {
+      return Status(Code::kIoError, store +
+                                        ": it is to be set aside, and a disk is mounted there "
+                                        "(mount that at " +
+                                        QuarantineOf(store) +
+                                        " instead, and an empty one here; then start again)");
     }
     if (error && error != std::errc::no_such_file_or_directory) {
       return Status(Code::kIoError, store + ": " + error.message() + " (move it to " +

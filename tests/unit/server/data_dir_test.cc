@@ -4,6 +4,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -46,6 +47,14 @@ class DataDirTest : public testing::Test {
 
   fs::path scratch_;
 };
+
+TEST_F(DataDirTest, OnlyItsOwnUserWorksOnAStoppedNode) {
+  StoreMapWhereRemoved(3);
+  const fs::path dir = scratch_ / "node";
+  EXPECT_TRUE(DataDir::OpenStopped(dir).ok());
+  if (::chown((dir / "identity").c_str(), 4711, 4711) != 0) GTEST_SKIP() << "this needs root";
+  EXPECT_THAT(DataDir::OpenStopped(dir).status().message(), HasSubstr("runs as user 4711"));
+}
 
 // The run: it starts, nobody hears it, and the operator waits.
 TEST_F(DataDirTest, OfANodeThatWasRemovedIsRefused) {
