@@ -284,7 +284,8 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
       was_limited_ = true;
       Count(&shared_->counters.requests_limited);
       Status limited(Code::kOverloaded,
-                     "this client asks for more than it may in a second (send less at once)");
+                     "this client has asked for more than it may in a second (wait, send less, or "
+                     "raise the nodes' --client_requests_per_s or --client_mb_per_s)");
       return Refuse(frame.request_id,
                     limited.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait)));
     }

@@ -38,8 +38,10 @@ class Shell:
 
     def Expect(self, text):
         """What was shown before it."""
+        deadline = time.monotonic() + 60
         while text not in self.unread:
-            if not select.select([self.terminal], [], [], 60)[0]:
+            left = deadline - time.monotonic()
+            if left <= 0 or not select.select([self.terminal], [], [], left)[0]:
                 raise TimeoutError(f"no {text!r} after {self.unread[-2000:]!r}")
             self.unread += os.read(self.terminal, 1 << 16).decode(errors="replace")
         before, self.unread = self.unread.split(text, 1)

@@ -322,6 +322,8 @@ TEST_F(OperatorCommands, UpgradeFinalizeSaysWhatItDid) {
   EXPECT_EQ(Ctl({"upgrade", "finalize"}).out,
             "the cluster is at feature level 1 (release 0.2.0) now\n");
   EXPECT_EQ(cluster_->finalized, (std::vector<bool>{true, false}));
+  cluster_->features.next_level = 2;
+  EXPECT_THAT(Ctl({"upgrade", "finalize"}).out, HasSubstr("next is feature level 2"));
   State().features = cluster_->features;
   EXPECT_EQ(Ctl({"upgrade", "finalize"}).out,
             "the cluster is at feature level 1 (release 0.2.0), the newest that its primary "

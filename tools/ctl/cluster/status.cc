@@ -199,6 +199,7 @@ void PrintStatus(const Survey& survey, bool shards, std::ostream& out) {
 
 int RunStatus(const cli::CommandLine& line, Client& client, Terminal& terminal) {
   Progress progress(terminal);
+  if (!terminal.err_is_terminal) progress.Hide();  // Scripts read its error.
   const auto show = [&progress](const Survey& survey) {
     progress.Show(std::to_string(survey.with_primary()) + " of " +
                   std::to_string(survey.shards.size()) +

@@ -26,6 +26,7 @@ int RunUpgradeFinalize(const cli::CommandLine& line, Client& client, Terminal& t
     terminal.out << Dumped({{"level", after->level},
                             {"release", after->release},
                             {"level_before", before->features.level},
+                            {"next_level", after->next_level},
                             {"dry_run", dry_run}});
     return cli::kDone;
   }
@@ -37,6 +38,10 @@ int RunUpgradeFinalize(const cli::CommandLine& line, Client& client, Terminal& t
                  << ": after that no node can run an older release\n";
   } else {
     terminal.out << "the cluster is at " << level << " now\n";
+  }
+  if (raises && after->next_level != 0) {
+    terminal.out << "next is " << LevelText(after->next_level, after->next_release)
+                 << ": each call raises the cluster by one, so call it again\n";
   }
   return cli::kDone;
 }

@@ -218,7 +218,8 @@ class Diagnosis {
           ShardNames(on_the_edge) + (on_the_edge.size() == 1 ? " is" : " are") +
               " one failure from losing the majority",
           "other replicas are down or have not caught up",
-          "start the nodes that are down, or wait until they have caught up");
+          "start the nodes that are down, or wait until they have caught up; "
+          "--snapshot_bytes_per_second bounds how fast one is filled");
     }
   }
 

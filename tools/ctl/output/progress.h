@@ -35,7 +35,7 @@ class Progress {
   /// Shows the state when it is time to; cheap when it is not.
   void Show(ProgressState state);
   void Show(const std::string& line);
-  /// Nothing is shown from now on: the terminal is in use for the data.
+  /// Nothing is shown from now on, as where it would stand between data.
   void Hide() { hidden_ = true; }
   /// Takes the bar away, so that a line can be printed in its place.
   void Clear();

@@ -23,6 +23,10 @@ void LeaveAndObey(int signal) {
   const struct sigaction plain {};
   struct sigaction own {};
   ::sigaction(signal, &plain, &own);
+  sigset_t only;
+  ::sigemptyset(&only);
+  ::sigaddset(&only, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &only, nullptr);  // It is blocked in its handler.
   std::raise(signal);
   // It was Ctrl-Z, and the process goes on.
   ::sigaction(signal, &own, nullptr);
@@ -35,7 +39,7 @@ void LeaveAndObey(int signal) {
 Screen::Handlers::Handlers() {
   struct sigaction action {};
   action.sa_handler = LeaveAndObey;
-  action.sa_flags = SA_NODEFER | SA_RESTART;
+  action.sa_flags = SA_RESTART;
   for (std::size_t i = 0; i < kSignals.size(); ++i) {
     ::sigaction(kSignals[i], nullptr, &before_[i]);
     if (before_[i].sa_handler != SIG_IGN) ::sigaction(kSignals[i], &action, nullptr);

@@ -124,7 +124,9 @@ std::vector<ShardVerdict> Verifier::Run(std::deque<std::uint32_t> shards) {
     const Result<survey::Survey> survey = survey::Take(client_, std::min(timeout_, kPollTimeout));
     std::erase_if(rounds_, [&](Round& round) { return Look(&round, survey); });
     BeginSome(survey, &shards);
-    progress_.Show(state_);
+    const auto held =
+        std::ranges::find_if(rounds_, [](const Round& r) { return !r.laggard.empty(); });
+    held == rounds_.end() ? progress_.Show(state_) : progress_.Show(held->laggard);
     if (!rounds_.empty() || !shards.empty()) std::this_thread::sleep_for(kVerifyPollInterval);
   }
   progress_.Clear();
@@ -170,7 +172,14 @@ bool Verifier::Look(Round* round, const Result<survey::Survey>& survey) {
   bool misses = false;
   bool waits = false;
   bool one_is_there = false;
+  const bool takes_long = Clock::now() > round->deadline - wait_ + std::chrono::seconds(3);
+  round->laggard.clear();
   for (const survey::ShardReplica& replica : shard.replicas) {
+    if (takes_long && replica.view && replica.view->applied < round->index) {
+      round->laggard = Prefix(round->shard) + "waits for node " + std::to_string(replica.node) +
+                       ", which is " + cli::CountText(replica.lag) +
+                       " entries behind (at most --wait)";
+    }
     misses = misses || !replica.view;
     waits = waits || (replica.view && !HasSum(replica, newest));
     one_is_there = one_is_there || HasSum(replica, newest);

@@ -55,6 +55,8 @@ class Verifier {
     /// For how long at least the others are waited for then. Doubles, so that a slow one comes
     /// through.
     Clock::duration patience = std::chrono::seconds(1);
+    /// A replica that has not come to `index` for long, in words. Empty: there is none.
+    std::string laggard = {};
   };
 
   /// Begins rounds of shards that have a primary, and gives the others up once it is time.
