@@ -23,9 +23,15 @@ def Output(words, **how):
 
 def StopPolitely():
     """From now on a kill, or a terminal that closes, ends the script as Ctrl-C does: what it has started is stopped."""
-    for number in (signal.SIGTERM, signal.SIGHUP):
+    def Stop(*_):
+        for number in numbers:  # A terminal that closes says so twice.
+            signal.signal(number, lambda *_: None)
+        raise KeyboardInterrupt
+
+    numbers = signal.SIGTERM, signal.SIGHUP
+    for number in numbers:
         if signal.getsignal(number) != signal.SIG_IGN:  # As under nohup.
-            signal.signal(number, signal.default_int_handler)
+            signal.signal(number, Stop)
 
 
 def Until(holds, what, seconds=60):
@@ -94,7 +100,7 @@ class Cluster:
         self.Do("up", f"--config={self.config}", *self.options)
 
     def Do(self, *words):
-        Output([ROOT / "scripts/cluster", *words], env=self.env)
+        Output([ROOT / "scripts/cluster", *words], env=self.env, start_new_session=words[0] == "down")  # That is to end its work.
 
     def Pids(self):
         return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]

@@ -112,6 +112,7 @@ class Lane {
   void Stop() {
     const std::lock_guard lock(mutex_);
     stopped_ = true;
+    stops_.notify_all();
   }
 
   void AwaitAnswers() {
@@ -136,10 +137,9 @@ class Lane {
       const std::chrono::duration<double> offset(static_cast<double>(turn * options_.burst) /
                                                  options_.rate);
       const auto begin = start + std::chrono::duration_cast<Clock::duration>(offset);
-      std::this_thread::sleep_until(begin);
       {
-        const std::lock_guard lock(mutex_);
-        if (stopped_) return;
+        std::unique_lock lock(mutex_);
+        if (stops_.wait_until(lock, begin, [this] { return stopped_; })) return;
         ++in_flight_;
       }
       Send(Choose(), begin);
@@ -227,6 +227,7 @@ class Lane {
   std::thread pacer_;
 
   std::mutex mutex_;
+  std::condition_variable stops_;
   std::condition_variable ended_;
   // Guarded by mutex_.
   std::mt19937_64 random_;

@@ -49,6 +49,7 @@ class BenchTest(unittest.TestCase):
         with Cluster(shards=4) as cluster:
             ran = cluster.Bench("put", "--rate=10", "--clients=10", "--warmup=600ms", "--seconds=2s", "--interval=250ms")
             self.assertGreaterEqual(sum(interval["ok"] > 0 for interval in ran["intervals"]), 6)
+            self.assertAlmostEqual(ran["ops_per_second"], 10, delta=2)
 
     def test_a_ledger_keeps_its_account(self):
         with Cluster(shards=4) as cluster:
