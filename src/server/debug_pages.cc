@@ -159,8 +159,11 @@ std::string ThreadsText() {
     const std::string name = entry.path().filename();
     pid_t thread = 0;
     std::from_chars(name.data(), name.data() + name.size(), thread);
-    text += name + " " + FirstLine(entry.path() / "comm") + ": " +
-            StateOf(FirstLine(entry.path() / "stat")) + "\n" + StackOf(thread) + "\n";
+    const std::string called = FirstLine(entry.path() / "comm");
+    text += name + " " + called + ": " + StateOf(FirstLine(entry.path() / "stat")) + "\n";
+    text += called == "jemalloc_bg_thd" ? "    the allocator's own; it takes no signal\n"
+                                        : StackOf(thread);
+    text += "\n";
   }
   return text;
 }

@@ -150,7 +150,8 @@ Status MakeAuthority(const std::string& dir, const std::string& cluster, std::ch
     return {Code::kInvalidArgument,
             "a cluster's name has 1 to 64 letters, digits, '.', '_' and '-' here"};
   }
-  for (const char* file : {kCaFile, kCaKeyFile}) {
+  // With the list of an earlier authority, new nodes would refuse everybody.
+  for (const char* file : {kCaFile, kCaKeyFile, kRevokedFile}) {
     if (Status status = CheckNotThere(dir + "/" + file); !status.ok()) return status;
   }
   if (Status status = MakeDir(dir); !status.ok()) return status;

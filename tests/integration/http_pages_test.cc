@@ -134,6 +134,7 @@ TEST_F(HttpPages, ShowWhatTheProcessDoes) {
   EXPECT_NE(Get(1, "/debug/store").find("DB Stats"), std::string::npos);
   EXPECT_NE(Get(1, "/debug/store?shard=3").find("shard-3-gen-"), std::string::npos);
   if (kSanitized) return;  // Its allocator is another.
+  EXPECT_NE(threads.find("the allocator's own"), std::string::npos) << threads;
   EXPECT_NE(Get(1, "/debug/heap").find("from now on"), std::string::npos);
   EXPECT_NE(Get(1, "/debug/heap").find("heap_v2/"), std::string::npos);
   EXPECT_NE(Get(1, "/debug/heap?off").find("nothing is sampled"), std::string::npos);

@@ -139,7 +139,9 @@ class Lane {
       const auto begin = start + std::chrono::duration_cast<Clock::duration>(offset);
       {
         std::unique_lock lock(mutex_);
-        if (stops_.wait_until(lock, begin, [this] { return stopped_; })) return;
+        // A wait that is over would still cost a system call.
+        if (Clock::now() < begin) stops_.wait_until(lock, begin, [this] { return stopped_; });
+        if (stopped_) return;
         ++in_flight_;
       }
       Send(Choose(), begin);

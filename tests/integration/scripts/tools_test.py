@@ -112,6 +112,10 @@ class ToolsTest(unittest.TestCase):
             self.Ctl("certs", *words)
         for node in "node-1", "node-2":
             self.assertEqual((certs / node / "crl.pem").read_text(), (certs / "crl.pem").read_text())
+        for file in certs.glob("ca.*"):
+            file.unlink()
+        with self.Begin("certs", "init", certs, "another") as run:
+            self.assertIn("crl.pem is there already", run.communicate()[1])
 
     def test_who_may_not_see_nodes_is_not_told_that_they_are_down(self):
         service = self.cluster.Client("service")

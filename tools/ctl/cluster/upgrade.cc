@@ -39,9 +39,11 @@ int RunUpgradeFinalize(const cli::CommandLine& line, Client& client, Terminal& t
   } else {
     terminal.out << "the cluster is at " << level << " now\n";
   }
-  if (raises && after->next_level != 0) {
+  if (raises && !dry_run && after->next_level != 0) {
     terminal.out << "next is " << LevelText(after->next_level, after->next_release)
-                 << ": each call raises the cluster by one, so call it again\n";
+                 << (after->waits_for.empty() ? ": call this again"
+                                              : ", which waits: " + after->waits_for)
+                 << "\n";
   }
   return cli::kDone;
 }
