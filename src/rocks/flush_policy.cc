@@ -9,7 +9,8 @@ namespace {
 // the next start.
 constexpr std::uint64_t kMemberBytesMin = std::uint64_t{256} << 10;
 constexpr std::uint64_t kMemberBytesMax = std::uint64_t{32} << 20;
-// RocksDB takes so many in a few milliseconds, for which the shard's writes wait.
+// RocksDB takes so many in a few milliseconds, for which a scan or a large write of the shard
+// waits.
 constexpr std::uint64_t kRecentBytesMax = std::uint64_t{512} << 10;
 
 }  // namespace

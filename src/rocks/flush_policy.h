@@ -20,7 +20,7 @@ class FlushPolicy {
    public:
     /// Roughly what was applied since the last flush began. Thread-safe.
     [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
-    /// Begins a flush, unless something is being applied. Never waits.
+    /// Has a flush begin soon, unless something is being applied. Never waits.
     virtual void TryFlush() = 0;
 
    protected:

@@ -6,12 +6,17 @@
 #include "base/bytes.h"
 
 namespace ringfort::rocks {
+namespace {
+
+/// What a row takes beside its key and value, with its place in the index.
+constexpr std::size_t kRowBytes = sizeof(RecentWrites::Row) + 48;
+
+}  // namespace
 
 std::size_t RecentWrites::BytesOf(const std::vector<storage::Mutation>& mutations) {
-  constexpr std::size_t kIndexBytes = 48;
   std::size_t bytes = 0;
   for (const storage::Mutation& one : mutations) {
-    bytes += sizeof(Row) + kIndexBytes + one.key.size() + one.value_bytes();
+    bytes += kRowBytes + one.key.size() + one.value_bytes();
   }
   return bytes;
 }
@@ -41,9 +46,24 @@ const RecentWrites::Row* RecentWrites::Find(std::string_view key) {
   return found == held_->newest.end() ? nullptr : &held_->rows[found->second];
 }
 
-std::vector<storage::Mutation> RecentWrites::Sorted() const {
+std::vector<storage::Mutation> RecentWrites::NextPiece(std::size_t bytes) {
   using Kind = storage::Mutation::Kind;
   if (size() == 0) return {};
+  if (held_->sorted.empty()) Sort();
+  std::vector<storage::Mutation> piece;
+  piece.reserve(std::min(size(), bytes / kRowBytes + 1));
+  for (std::size_t i = held_->written, taken = 0; i < held_->sorted.size() && taken < bytes; ++i) {
+    const Row& row = *held_->sorted[i];
+    piece.push_back({.kind = row.value ? Kind::kPut : Kind::kDelete,
+                     .key = std::string(row.key),
+                     .value = {},
+                     .borrowed = row.value.value_or("")});
+    taken += kRowBytes + row.key.size() + piece.back().value_bytes();
+  }
+  return piece;
+}
+
+void RecentWrites::Sort() {
   // Most comparisons are decided by the eight bytes behind what all keys share.
   std::string_view shared = held_->rows.front().key;
   for (const Row& row : held_->rows) {
@@ -61,16 +81,11 @@ std::vector<storage::Mutation> RecentWrites::Sorted() const {
     const int keys = a.second->key.compare(b.second->key);
     return keys != 0 ? keys < 0 : a.second > b.second;  // The newest first.
   });
-  std::vector<storage::Mutation> sorted;
+  std::vector<const Row*>& sorted = held_->sorted;
   sorted.reserve(order.size());
   for (const auto& [abbreviation, row] : order) {
-    if (!sorted.empty() && sorted.back().key == row->key) continue;
-    sorted.push_back({.kind = row->value ? Kind::kPut : Kind::kDelete,
-                      .key = std::string(row->key),
-                      .value = {},
-                      .borrowed = row->value.value_or("")});
+    if (sorted.empty() || sorted.back()->key != row->key) sorted.push_back(row);
   }
-  return sorted;
 }
 
 }  // namespace ringfort::rocks

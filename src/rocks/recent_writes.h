@@ -15,10 +15,11 @@ namespace ringfort::rocks {
 
 /// Puts and deletes of one replica, in the order in which they came. To add one is to copy it: they
 /// are sorted only when they leave, and indexed only when somebody reads. An empty one has no
-/// memory. Not thread-safe; but Find may be called beside the const functions.
+/// memory. Not thread-safe; but Find may be called beside the const functions, NextPiece and
+/// MarkWritten.
 class RecentWrites {
  public:
-  /// Its bytes are good until Clear.
+  /// Its bytes are good as long as the list is.
   struct Row {
     std::string_view key;
     /// None: deleted.
@@ -28,14 +29,17 @@ class RecentWrites {
   /// What these add to bytes(), which is what they take with their index.
   static std::size_t BytesOf(const std::vector<storage::Mutation>& mutations);
 
-  /// None of them deletes a range.
+  /// None of them deletes a range. Not after NextPiece.
   void Add(const std::vector<storage::Mutation>& mutations);
-  void Clear() { held_.reset(); }
 
   /// The newest of that key; null: there is none. Good until the next change.
   [[nodiscard]] const Row* Find(std::string_view key);
-  /// The newest of each key, in the order of the keys. They borrow their values until Clear.
-  [[nodiscard]] std::vector<storage::Mutation> Sorted() const;
+
+  /// Of the newest row of each key, in the order of the keys: the first that are not marked as
+  /// written, about `bytes` of them as BytesOf counts. None: all are. They borrow their values.
+  [[nodiscard]] std::vector<storage::Mutation> NextPiece(std::size_t bytes);
+  /// So many of NextPiece are in RocksDB. Find still has them.
+  void MarkWritten(std::size_t rows) { held_->written += rows; }
 
   [[nodiscard]] std::size_t size() const { return held_ == nullptr ? 0 : held_->rows.size(); }
   [[nodiscard]] std::size_t bytes() const { return held_ == nullptr ? 0 : held_->bytes; }
@@ -48,7 +52,12 @@ class RecentWrites {
     /// Of the first `indexed` rows: where each key stands last.
     boost::unordered_flat_map<std::string_view, std::size_t, std::hash<std::string_view>> newest;
     std::size_t indexed = 0;
+    /// Empty before the first NextPiece.
+    std::vector<const Row*> sorted;
+    std::size_t written = 0;
   };
+
+  void Sort();
 
   std::unique_ptr<Held> held_;
 };

@@ -34,6 +34,9 @@ constexpr std::size_t kMemtableOverhead = 48;
 /// A larger value costs more to copy than to insert.
 constexpr std::size_t kRecentValueBytesMax = 2048;
 
+/// What is drained at a time: about 80 entries of 100 bytes, for which other writers wait.
+constexpr std::size_t kDrainPieceBytes = std::size_t{16} << 10;
+
 /// Entries of a range that are deleted one by one, as far as memory shows them: every read looks at
 /// the ranges that were deleted whole, until they are compacted away.
 constexpr std::uint32_t kFewEntries = 64;
@@ -49,6 +52,10 @@ constexpr std::chrono::microseconds kFlushLookPauseMax{2000};
 
 Status Busy() {
   return {Code::kOverloaded, "a flush or a scan is about to begin (try again soon)"};
+}
+
+Status Unsorted() {
+  return {Code::kOverloaded, "recent writes have to be sorted first (apply in the pool)"};
 }
 
 bool IsRange(const Mutation& mutation) {
@@ -77,12 +84,14 @@ RocksShard::RocksShard(ShardPlace place, Applied applied)
       rows_(place.cache),
       written_(applied),
       applied_(applied),
-      recent_share_(40 + Random(place.family->GetID()).Below(61)) {
+      recent_share_(50 + Random(place.family->GetID()).Below(36)) {
   place_.flushes->Add(this);
 }
 
 RocksShard::~RocksShard() {
-  place_.flushes->Remove(this);
+  const std::lock_guard lock(applying_);  // Neither of the two begins a flush meanwhile.
+  place_.flushes->Remove(this);           // First: TryFlush wakes the drainer.
+  place_.drainer->Remove(this);
 }
 
 Result<Applied> RocksShard::ReadApplied(ShardPlace place, rocksdb::ReadTier tier) {
@@ -211,24 +220,87 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
   return {};
 }
 
-Status RocksShard::Drain(bool may_wait) const {
-  if (recent_.size() == 0) return {};
-  if (Status status = Write(recent_.Sorted(), may_wait); !status.ok()) return status;
+std::size_t RocksShard::RecentRows() const {
   const std::lock_guard lock(mutex_);
-  recent_.Clear();  // Only now: a get finds each of them here or there.
-  return {};
+  return recent_.size() + sealed_.size();
+}
+
+std::size_t RocksShard::RecentBytes() const {
+  const std::lock_guard lock(mutex_);
+  return recent_.bytes() + sealed_.bytes();
+}
+
+bool RocksShard::HasSealed() const {
+  const std::lock_guard lock(mutex_);
+  return sealed_.size() > 0;
+}
+
+void RocksShard::Seal() const {
+  const std::lock_guard lock(mutex_);
+  std::swap(recent_, sealed_);
+}
+
+Result<bool> RocksShard::WriteSealedPiece(bool may_wait) const {
+  const std::vector<Mutation> piece = sealed_.NextPiece(kDrainPieceBytes);
+  if (!piece.empty()) {
+    if (Status status = Write(piece, may_wait); !status.ok()) return status;
+    sealed_.MarkWritten(piece.size());
+    return true;
+  }
+  RecentWrites written;  // Freed after the lock.
+  const std::lock_guard lock(mutex_);
+  std::swap(sealed_, written);  // Only now: a get finds each of them here or there.
+  return false;
+}
+
+// An error is the store's by now, or passes: whoever needs the list drained tries again.
+bool RocksShard::DrainPiece() {
+  std::unique_lock draining(draining_, std::try_to_lock);
+  if (!draining) return false;
+  const Result<bool> more = WriteSealedPiece(/*may_wait=*/false);
+  if (!more.ok() || *more) return more.ok();
+  draining.unlock();
+  if (!flush_wanted_) return false;
+  // No further Apply may come to begin it.
+  const std::unique_lock lock(applying_, std::try_to_lock);
+  if (lock && flush_wanted_) BeginFlush(/*may_wait=*/false).IgnoreError();
+  return false;
+}
+
+Status RocksShard::Drain(bool may_wait) const {
+  if (RecentRows() == 0) return {};
+  const std::unique_lock lock = Lock(&draining_, may_wait);
+  if (!lock) return Unsorted();
+  while (true) {
+    const Result<bool> more = WriteSealedPiece(may_wait);
+    if (!more.ok()) return more.status();
+    if (*more) continue;
+    if (recent_.size() == 0) return {};
+    Seal();
+  }
+}
+
+bool RocksShard::TryHandOver() {
+  if (flush_wanted_ || recent_.bytes() <= 2 * kDrainPieceBytes) return false;
+  std::unique_lock lock(draining_, std::try_to_lock);
+  if (!lock || sealed_.size() > 0) return false;
+  Seal();
+  lock.unlock();
+  place_.drainer->Wake(this);
+  return true;
 }
 
 Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) {
-  const std::size_t room = place_.flushes->recent_bytes_max() * recent_share_ / 100;
+  const std::size_t most = place_.flushes->recent_bytes_max();
+  const std::size_t full = most * recent_share_ / 100;
   const std::size_t bytes = RecentWrites::BytesOf(mutations);
-  const bool are_small = bytes <= room && std::ranges::none_of(mutations, [](const Mutation& one) {
+  const bool are_small = bytes <= full && std::ranges::none_of(mutations, [](const Mutation& one) {
                            return IsRange(one) || one.value_bytes() > kRecentValueBytesMax;
                          });
-  if (!are_small || recent_.bytes() + bytes > room) {
-    if (!may_wait && recent_.size() > kDrainOnLoopMax) {
-      return {Code::kOverloaded, "recent writes have to be sorted first (apply in the pool)"};
-    }
+  const bool have_room = are_small && RecentBytes() + bytes <= most &&
+                         (recent_.bytes() + bytes <= full || TryHandOver());
+  if (!have_room) {
+    if (!may_wait && RecentRows() > kDrainOnLoopMax) return Unsorted();
     if (Status drained = Drain(may_wait); !drained.ok()) return drained;
   }
   if (are_small) {
@@ -289,12 +361,22 @@ Status RocksShard::BeginFlush(bool may_wait) {
     return error;
   }
   CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
+  flush_wanted_ = false;
   return {};
 }
 
+void RocksShard::FlushSoon() {
+  TryHandOver();
+  flush_wanted_ = true;
+  if (HasSealed()) return place_.drainer->Wake(this);  // It may have given up.
+  BeginFlush(/*may_wait=*/false).IgnoreError();
+}
+
 void RocksShard::TryFlush() {
+  // Each Apply of the others asks: the lock would turn this replica's own away.
+  if (flush_wanted_ && HasSealed()) return place_.drainer->Wake(this);
   const std::unique_lock lock(applying_, std::try_to_lock);
-  if (lock.owns_lock()) BeginFlush(/*may_wait=*/false).IgnoreError();  // The next one tries again.
+  if (lock.owns_lock()) FlushSoon();
 }
 
 Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied, bool may_wait) {
@@ -315,8 +397,7 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
   }
   if (state_ != nullptr) time_ = state_->Commit();
   changing.unlock();
-  // Where that is not possible now, the next Apply tries it again.
-  if (place_.flushes->IsDue(this)) BeginFlush(/*may_wait=*/false).IgnoreError();
+  if (flush_wanted_ || place_.flushes->IsDue(this)) FlushSoon();
   return {};
 }
 
@@ -392,8 +473,7 @@ std::uint64_t RocksShard::size_bytes() const {
   std::uint64_t memory = 0;
   place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kLiveSstFilesSize, &files);
   place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kCurSizeAllMemTables, &memory);
-  const std::lock_guard lock(mutex_);
-  return files + memory + recent_.bytes();
+  return files + memory + RecentBytes();
 }
 
 }  // namespace ringfort::rocks

@@ -16,6 +16,7 @@
 #include "ringfort/status.h"
 #include "rocks/background_errors.h"
 #include "rocks/damage_marks.h"
+#include "rocks/drainer.h"
 #include "rocks/flush_policy.h"
 #include "rocks/patient_writes.h"
 #include "rocks/recent_writes.h"
@@ -32,6 +33,7 @@ struct ShardPlace {
   FlushPolicy* flushes;
   const PatientWrites* writes;
   WriteGate* gate;
+  Drainer* drainer;
   std::shared_ptr<rocksdb::Cache> cache;
   BackgroundErrors* errors;
   const DamageMarks* marks;
@@ -47,9 +49,13 @@ struct ShardPlace {
 /// before a flush, and nothing comes between the two: else flushed data would be ahead of their
 /// mark, and what is replayed after a crash would be judged by its own future [log.last-batch].
 ///
-/// Small writes wait in RecentWrites, where gets find them. They go to RocksDB in one batch: when
-/// they are many, and before anything else is written or a range is read.
-class RocksShard final : public storage::ShardData, private FlushPolicy::Member {
+/// Small writes wait in RecentWrites, where gets find them. When they are many, the list is sealed,
+/// and the Drainer takes it to RocksDB while a new one fills. RocksDB then has a part of a list,
+/// which is the state of no moment. So both lists are drained to their end before anything else is
+/// written, a range is read, or a flush begins.
+class RocksShard final : public storage::ShardData,
+                         private FlushPolicy::Member,
+                         private Drainer::Member {
  public:
   /// Reads the applied mark, from disk where it has to.
   static Result<std::unique_ptr<RocksShard>> Open(ShardPlace place);
@@ -91,6 +97,8 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   // FlushPolicy::Member
   [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
   void TryFlush() override;
+  // Drainer::Member
+  bool DrainPiece() override;
 
   /// Holds nothing where it would have to wait and may not.
   static std::unique_lock<std::mutex> Lock(std::mutex* mutex, bool may_wait);
@@ -101,17 +109,34 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
       std::unique_lock<std::mutex> until_viewed) const;
   /// For a call that joins RocksDB's queue of writers. kOverloaded: not without waiting.
   [[nodiscard]] Result<WriteGate::Pass> PassGate(bool may_wait) const;
+  /// In both lists.
+  [[nodiscard]] std::size_t RecentRows() const;
+  [[nodiscard]] std::size_t RecentBytes() const;
+  [[nodiscard]] bool HasSealed() const;
 
-  // With applying_.
+  // With applying_ while nothing is sealed, or else with draining_.
 
-  Status MakeRoom(bool may_wait);
   [[nodiscard]] rocksdb::WriteBatch BatchOf(const std::vector<storage::Mutation>& mutations) const;
   /// Deletes the entries of the range one by one; false: they are many, or not all in memory.
   bool DeleteFew(const storage::Mutation& range, rocksdb::WriteBatch* batch) const;
   /// kOverloaded when it would have to wait and may not.
   Status Write(const std::vector<storage::Mutation>& mutations, bool may_wait) const;
-  /// Writes recent_, and empties it. Changes nothing that a reader sees.
+
+  // With draining_.
+
+  /// Writes the next piece of sealed_, or empties it after the last. False: it is empty now.
+  Result<bool> WriteSealedPiece(bool may_wait) const;
+  /// recent_ becomes sealed_, which was empty. With applying_, too.
+  void Seal() const;
+
+  // With applying_.
+
+  Status MakeRoom(bool may_wait);
+  /// Writes both lists, and empties them. Changes nothing that a reader sees. kOverloaded when it
+  /// would have to wait and may not.
   Status Drain(bool may_wait) const;
+  /// Leaves recent_ to the drainer. False: it is not worth that, or the drainer is behind.
+  bool TryHandOver();
   /// Into recent_ where they fit, else behind it into RocksDB.
   Status Store(const std::vector<storage::Mutation>& mutations, bool may_wait);
   void CountUnflushed(std::int64_t bytes) const;
@@ -120,15 +145,20 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   Status WriteLast(bool may_wait);
   /// WriteLast, and from there on a new memtable. Does not wait for the flush.
   Status BeginFlush(bool may_wait);
+  /// Begins a flush without a wait, or leaves a long list to the drainer first. Then the drainer
+  /// begins it, or a later Apply or TryFlush: that one writes what has come meanwhile.
+  void FlushSoon();
 
   [[nodiscard]] bool IsFlushing() const;
 
   const ShardPlace place_;
   mutable RowCache rows_;
   mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
-  /// Held while something is written to the column family. Locked before the two others.
+  /// Held while something is applied, or written that is not sealed. Locked before the others.
   mutable std::mutex applying_;
   storage::Applied written_;  // Guarded by applying_.
+  /// A flush waits for the lists: no further one is left to the drainer, or it would wait for ever.
+  std::atomic<bool> flush_wanted_{false};  // Changed with applying_.
   /// Held while data and state change together, and while a range takes its view of both. Not while
   /// a flush is waited for.
   mutable std::mutex state_mutex_;
@@ -136,12 +166,17 @@ class RocksShard final : public storage::ShardData, private FlushPolicy::Member 
   /// What a state that was detached had not written.
   std::vector<storage::Mutation> left_behind_;  // Guarded by state_mutex_.
   ShardTime time_;                              // Guarded by state_mutex_.
+  /// Held while a piece of sealed_ is written. Locked before mutex_ alone.
+  mutable std::mutex draining_;
   mutable std::mutex mutex_;
-  /// Changed with both mutexes, read with either.
+  /// Changed with applying_ and mutex_, read with either.
   storage::Applied applied_;
-  /// Changed with both mutexes, searched with mutex_.
+  /// Changed with applying_ and mutex_, searched with mutex_.
   mutable RecentWrites recent_;
-  /// Of what it may hold, in per cent: replicas that fill up alike do not drain all at once.
+  /// What came before recent_. Changed with draining_ and mutex_, searched with mutex_.
+  mutable RecentWrites sealed_;
+  /// When recent_ is full, in per cent of what both may hold: replicas that fill up alike do not
+  /// drain all at once.
   const std::uint64_t recent_share_;
 };
 

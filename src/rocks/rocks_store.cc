@@ -74,6 +74,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .flushes = budgets_.flushes.get(),
                           .writes = budgets_.writes.get(),
                           .gate = &gate_,
+                          .drainer = &drainer_,
                           .cache = budgets_.cache,
                           .errors = errors_.get(),
                           .marks = marks_.get(),

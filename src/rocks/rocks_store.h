@@ -129,6 +129,7 @@ class RocksStore : public storage::ShardStore {
   TemporaryDirs temporary_;
   ImportRoom import_room_;
   WriteGate gate_;
+  Drainer drainer_;
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb::ColumnFamilyHandle* default_family_ = nullptr;
 

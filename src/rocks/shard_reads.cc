@@ -104,7 +104,9 @@ class RocksCursor final : public storage::Cursor {
 Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeValue& take) const {
   {
     const std::lock_guard lock(mutex_);
-    if (const auto* const recent = recent_.Find(key)) {
+    const RecentWrites::Row* recent = recent_.Find(key);
+    if (recent == nullptr) recent = sealed_.Find(key);
+    if (recent != nullptr) {
       if (recent->value) take(*recent->value);
       return recent->value.has_value();
     }
@@ -130,16 +132,12 @@ Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeV
 
 Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) const {
   const bool may_wait = depth == ReadDepth::kDisk;
-  const auto has_recent = [this] {
-    const std::lock_guard lock(mutex_);
-    return recent_.size() > 0;
-  };
   // Not behind applying_ where nothing is to be written: an export holds that while it flushes.
-  if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && !has_recent()) {
+  if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && RecentRows() == 0) {
     return ReadPage(query, depth, std::move(view));
   }
   std::unique_lock draining = Lock(&applying_, may_wait);
-  if (draining && (may_wait || recent_.size() <= kDrainOnLoopMax)) {
+  if (draining && (may_wait || RecentRows() <= kDrainOnLoopMax)) {
     const Status drained = Drain(may_wait);
     if (!drained.ok() && may_wait) return drained;
     if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && drained.ok()) {

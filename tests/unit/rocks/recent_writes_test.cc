@@ -2,12 +2,14 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <thread>
 
 #include "base/random.h"
+#include "rocks/recent_writes.h"
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
 #include "tests/unit/rocks/scratch_dir.h"
@@ -40,8 +42,26 @@ class RecentWritesTest : public testing::Test {
   void Apply(const std::vector<storage::Mutation>& mutations) {
     const storage::Applied next = At(data_->applied().index.value() + 1);
     Status status = data_->Apply(mutations, next, /*may_wait=*/false);
-    if (status.code() == Code::kOverloaded) status = data_->Apply(mutations, next, true);
+    if (status.code() == Code::kOverloaded) {
+      ++waits_;
+      status = data_->Apply(mutations, next, true);
+    }
     ASSERT_TRUE(status.ok()) << status.ToString();
+  }
+  /// Puts the next index as the value of one of `keys` keys, which come round in no order.
+  void PutNext(std::uint64_t keys) {
+    const std::uint64_t index = data_->applied().index.value() + 1;
+    Apply({{Kind::kPut, KeyAt(index, keys), std::to_string(index)}});
+  }
+  static std::string KeyAt(std::uint64_t index, std::uint64_t keys) {
+    return storage::EncodeDataKey("shard", std::to_string(index * 7919 % keys));
+  }
+  /// Whether that comes true within ten seconds.
+  static bool Soon(const std::function<bool()>& holds) {
+    for (int i = 0; i < 10'000 && !holds(); ++i) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    return holds();
   }
   [[nodiscard]] Map ReadAll() const {
     const storage::KeyRange range = storage::SpaceRange(storage::KeySpace::kData);
@@ -77,7 +97,24 @@ class RecentWritesTest : public testing::Test {
   const ScratchDir scratch_;
   std::unique_ptr<RocksStore> store_;
   std::shared_ptr<storage::ShardData> data_;
+  /// How often a replica would have gone to the pool.
+  int waits_ = 0;
 };
+
+TEST_F(RecentWritesTest, LeaveInSortedPiecesAndAreFoundUntilTheEnd) {
+  RecentWrites list;
+  list.Add({{Kind::kPut, "c", "old"}, {Kind::kPut, "a", "1"}, {Kind::kPut, "b", "2"}});
+  list.Add({{Kind::kPut, "c", "new"}, {Kind::kDelete, "b", ""}});
+  EXPECT_EQ(list.NextPiece(1 << 20).size(), 3U);  // A write that failed marks nothing.
+  std::string left;
+  for (auto piece = list.NextPiece(1); !piece.empty(); piece = list.NextPiece(1)) {
+    ASSERT_EQ(piece.size(), 1U);
+    left += piece[0].key + std::string(piece[0].kind == Kind::kPut ? piece[0].borrowed : "-") + ' ';
+    list.MarkWritten(1);
+    EXPECT_EQ(list.Find("a")->value, "1");
+  }
+  EXPECT_EQ(left, "a1 b- cnew ");
+}
 
 // [log.last-batch]: a crash leaves the data of the flushed mark, no more and no less.
 TEST_F(RecentWritesTest, AreReadAndFlushedLikeAPlainMap) {
@@ -125,6 +162,78 @@ TEST_F(RecentWritesTest, AreSeenWholeByOtherThreadsWhileTheyAreDrained) {
     }
   });
   for (int i = 1; i < 50'000; applied = i++) put(i);
+}
+
+// [log.last-batch], with lists of many pieces: a flush never takes a part of one.
+TEST_F(RecentWritesTest, ThatAreHalfDrainedAreNeitherScannedNorFlushed) {
+  constexpr std::uint64_t kKeys = 5000;
+  const auto expect_the_state_of_the_mark = [this] {
+    Map expected;
+    const std::uint64_t last = data_->applied().index.value();
+    for (std::uint64_t index = last; index > 0 && index + kKeys > last; --index) {
+      expected[KeyAt(index, kKeys)] = std::to_string(index);
+    }
+    ASSERT_TRUE(ReadAll() == expected) << "at " << last;
+  };
+  Random random(2);
+  Open(2 << 20);
+  for (int crash = 0; crash < 8; ++crash) {
+    for (std::uint64_t i = 20'000 + random.Below(5000); i > 0; --i) {
+      PutNext(kKeys);
+      const std::uint64_t last = data_->applied().index.value();
+      const std::uint64_t read = last - random.Below(std::min(last, kKeys));
+      ASSERT_EQ(data_->Get(KeyAt(read, kKeys), Depth::kDisk).value(), std::to_string(read));
+      if (random.OneIn(3000)) expect_the_state_of_the_mark();
+    }
+    Open(2 << 20);
+    expect_the_state_of_the_mark();
+  }
+  EXPECT_GT(data_->applied().index.value(), 0U);
+}
+
+TEST_F(RecentWritesTest, AreDrainedWithoutAWaitOfTheirReplica) {
+  Open(64 << 20);
+  for (int i = 0; i < 40'000; ++i) {  // Ten lists.
+    PutNext(100'000);
+    if (i % 20 == 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  EXPECT_LT(waits_, 5);  // The machine may be busy.
+}
+
+// A list is sealed long before a flush is due, and another one is full when that is drained.
+TEST_F(RecentWritesTest, ThatNeverPauseAreFlushedAllTheSame) {
+  Open(2 << 20);
+  constexpr std::uint64_t kPuts = 100'000;
+  for (std::uint64_t i = 0; i < kPuts; ++i) PutNext(kPuts);
+  Open(2 << 20);
+  EXPECT_GT(data_->applied().index.value(), kPuts / 2);
+}
+
+TEST_F(RecentWritesTest, ThatMakeAFlushDueAreFlushedThoughNoMoreCome) {
+  Open(2 << 20);
+  for (int batch = 0; batch < 8; ++batch) {  // The last one passes a quarter of the budget.
+    std::vector<storage::Mutation> many;
+    for (int i = 0; i < 256; ++i) {
+      many.push_back({Kind::kPut, std::to_string(10'000 + 256 * batch + i), std::string(210, 'v')});
+    }
+    Apply(many);
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));  // The drainer is never behind.
+  }
+  EXPECT_TRUE(Soon([this] { return data_->flushed_applied().value() == data_->applied(); }));
+}
+
+TEST_F(RecentWritesTest, OfAReplicaThatIsDroppedMeanwhileDoNoHarm) {
+  Open(64 << 20);
+  for (std::uint32_t shard = 1; shard <= 20; ++shard) {
+    data_ = OpenShard(shard);
+    std::vector<storage::Mutation> many;
+    for (std::uint64_t i = 0; i < 2000; ++i) many.push_back({Kind::kPut, KeyAt(i, 2000), "value"});
+    Apply(many);
+    Apply(many);  // The first list is sealed by now.
+    data_.reset();
+    ASSERT_TRUE(store_->Drop({ShardId(shard), storage::Generation(1)}).ok());
+  }
+  EXPECT_TRUE(store_->health().ok());
 }
 
 // One key takes no memory however often it is written; but a start replays every write.
