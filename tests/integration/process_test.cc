@@ -40,8 +40,12 @@ class HostTest : public testing::Test {
   }
   /// It was sent, and the process has not seen it: one more would be lost.
   static bool Waits(const Process& process, int signal) { return IsIn("ShdPnd", process, signal); }
-  /// The process takes it by itself.
-  static bool Takes(const Process& process, int signal) { return IsIn("SigBlk", process, signal); }
+  /// The process takes it by itself. While a thread is started, also one of a library before main,
+  /// all signals are blocked for a moment: that does not count.
+  static bool Takes(const Process& process, int signal) {
+    const auto blocks = [&process](int one) { return IsIn("SigBlk", process, one); };
+    return blocks(signal) && !blocks(SIGQUIT) && blocks(signal);
+  }
   std::string NewOutput() {
     return (scratch_.path() / ("output-" + std::to_string(++outputs_))).string();
   }
