@@ -281,9 +281,10 @@ Status RocksShard::Drain(bool may_wait) const {
 }
 
 bool RocksShard::TryHandOver() {
-  if (flush_wanted_ || recent_.bytes() <= 2 * kDrainPieceBytes) return false;
+  // Not by the lock: a drainer that finds it taken leaves its list.
+  if (flush_wanted_ || recent_.bytes() <= 2 * kDrainPieceBytes || HasSealed()) return false;
   std::unique_lock lock(draining_, std::try_to_lock);
-  if (!lock || sealed_.size() > 0) return false;
+  if (!lock) return false;
   Seal();
   lock.unlock();
   place_.drainer->Wake(this);
@@ -365,22 +366,22 @@ Status RocksShard::BeginFlush(bool may_wait) {
   return {};
 }
 
-void RocksShard::FlushSoon() {
+void RocksShard::FlushSoon(std::unique_lock<std::mutex> applying) {
   TryHandOver();
   flush_wanted_ = true;
-  if (HasSealed()) return place_.drainer->Wake(this);  // It may have given up.
-  BeginFlush(/*may_wait=*/false).IgnoreError();
+  if (!HasSealed()) return BeginFlush(/*may_wait=*/false).IgnoreError();
+  applying.unlock();  // First: the drainer begins a flush only when it gets this lock.
+  place_.drainer->Wake(this);
 }
 
 void RocksShard::TryFlush() {
   // Each Apply of the others asks: the lock would turn this replica's own away.
   if (flush_wanted_ && HasSealed()) return place_.drainer->Wake(this);
-  const std::unique_lock lock(applying_, std::try_to_lock);
-  if (lock.owns_lock()) FlushSoon();
+  if (std::unique_lock lock(applying_, std::try_to_lock); lock) FlushSoon(std::move(lock));
 }
 
 Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied, bool may_wait) {
-  const std::unique_lock lock = Lock(&applying_, may_wait);
+  std::unique_lock lock = Lock(&applying_, may_wait);
   if (!lock) return Busy();
   RF_CHECK(applied >= applied_) << "the applied mark of " << place_.family->GetName()
                                 << " would go back to " << applied.index;
@@ -397,7 +398,7 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
   }
   if (state_ != nullptr) time_ = state_->Commit();
   changing.unlock();
-  if (flush_wanted_ || place_.flushes->IsDue(this)) FlushSoon();
+  if (flush_wanted_ || place_.flushes->IsDue(this)) FlushSoon(std::move(lock));
   return {};
 }
 

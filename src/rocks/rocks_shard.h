@@ -147,7 +147,7 @@ class RocksShard final : public storage::ShardData,
   Status BeginFlush(bool may_wait);
   /// Begins a flush without a wait, or leaves a long list to the drainer first. Then the drainer
   /// begins it, or a later Apply or TryFlush: that one writes what has come meanwhile.
-  void FlushSoon();
+  void FlushSoon(std::unique_lock<std::mutex> applying);
 
   [[nodiscard]] bool IsFlushing() const;
 

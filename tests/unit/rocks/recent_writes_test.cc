@@ -42,10 +42,7 @@ class RecentWritesTest : public testing::Test {
   void Apply(const std::vector<storage::Mutation>& mutations) {
     const storage::Applied next = At(data_->applied().index.value() + 1);
     Status status = data_->Apply(mutations, next, /*may_wait=*/false);
-    if (status.code() == Code::kOverloaded) {
-      ++waits_;
-      status = data_->Apply(mutations, next, true);
-    }
+    if (status.code() == Code::kOverloaded) status = data_->Apply(mutations, next, true);
     ASSERT_TRUE(status.ok()) << status.ToString();
   }
   /// Puts the next index as the value of one of `keys` keys, which come round in no order.
@@ -97,8 +94,6 @@ class RecentWritesTest : public testing::Test {
   const ScratchDir scratch_;
   std::unique_ptr<RocksStore> store_;
   std::shared_ptr<storage::ShardData> data_;
-  /// How often a replica would have gone to the pool.
-  int waits_ = 0;
 };
 
 TEST_F(RecentWritesTest, LeaveInSortedPiecesAndAreFoundUntilTheEnd) {
@@ -191,13 +186,17 @@ TEST_F(RecentWritesTest, ThatAreHalfDrainedAreNeitherScannedNorFlushed) {
   EXPECT_GT(data_->applied().index.value(), 0U);
 }
 
+// Who may not wait never drains a long list: only the drainer can make room here.
 TEST_F(RecentWritesTest, AreDrainedWithoutAWaitOfTheirReplica) {
   Open(64 << 20);
-  for (int i = 0; i < 40'000; ++i) {  // Ten lists.
-    PutNext(100'000);
-    if (i % 20 == 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  for (std::uint64_t index = 1; index <= 40'000; ++index) {  // Ten lists.
+    const std::vector<storage::Mutation> put{{Kind::kPut, KeyAt(index, 100'000), "value"}};
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    while (!data_->Apply(put, At(index), /*may_wait=*/false).ok()) {
+      ASSERT_LT(std::chrono::steady_clock::now(), end) << "at " << index;
+      std::this_thread::yield();
+    }
   }
-  EXPECT_LT(waits_, 5);  // The machine may be busy.
 }
 
 // A list is sealed long before a flush is due, and another one is full when that is drained.
