@@ -1,10 +1,17 @@
 // A replica's snapshots: those it sends as a primary, and the one that it receives
 // [snapshot.log-decides].
+#include <string>
 #include <utility>
 
+#include "base/text.h"
 #include "replica/replica.h"
 
 namespace ringfort::replica {
+namespace {
+
+constexpr std::size_t kReasonBytesMax = 300;
+
+}  // namespace
 
 RunInPool Replica::RunnerIn(Pool pool) {
   return [this, pool](env::Task work, env::Task then) {
@@ -72,10 +79,19 @@ void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
 
 void Replica::OnSnapshotDone(ReplicaId follower, const Status& status, const raft::LogBase& base) {
   senders_.erase(follower);
+  const std::string to = "node " + std::to_string(NodeOf(follower).value());
   if (status.ok()) {
+    host_->Say(*this, to + " has its snapshot, up to index " + std::to_string(base.index.value()));
     made_follower_at_ = host_->Now();
     raft_.OnSnapshotSent(made_follower_at_, follower, base.index);
   } else {
+    // Once, until the follower replicates again. The reason may be in the follower's words.
+    const raft::Progress* progress = ProgressOf(follower);
+    if (progress != nullptr && progress->snapshot.pause == Duration(0)) {
+      host_->Say(*this, "a snapshot for " + to +
+                            " failed, and is tried again until that node has " +
+                            "caught up: " + OneLine(status.message(), kReasonBytesMax));
+    }
     raft_.OnSnapshotFailed(host_->Now(), follower);
   }
   host_->Wake(this);

@@ -45,6 +45,10 @@ TEST(Snapshot, BringsBackWhoWasAwayForLong) {
   cluster.Start(3);
   ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster.CaughtUp(client); }))
       << cluster.Output(3);
+  EXPECT_TRUE(Eventually(seconds(10), [&] {
+    return (cluster.Output(1) + cluster.Output(2)).find("node 3 has its snapshot") !=
+           std::string::npos;
+  }));
   // Now it stands in for another, with all of the data.
   cluster.Kill(1);
   ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster.Serves(client); }));

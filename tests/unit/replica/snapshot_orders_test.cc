@@ -1,9 +1,11 @@
 // What a primary does for a follower that lacks what the log was cut of: when it makes a snapshot,
 // when it waits with it, and what it keeps of the log meanwhile [snapshot.log-decides].
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 
 #include "tests/unit/replica/lone_replica.h"
 
@@ -61,9 +63,9 @@ class SnapshotOrders : public testing::Test {
     primary_.replica().OnSnapshot({NodeId(3), {}, BootNumber(1)}, answer);
     primary_.Settle();
   }
-  void ExportAndRefuse() {
+  void ExportAndRefuse(const std::string& why = "no room") {
     proto::SnapshotMessage answer = Export();
-    answer.mutable_ack()->set_refused("no room");
+    answer.mutable_ack()->set_refused(why);
     Answer(answer);
   }
   /// Node 3 gets a snapshot, during which others write: where it ends, and where the log does.
@@ -125,6 +127,22 @@ TEST_F(SnapshotOrders, EachFailureDoublesThePauseUntilTheFollowerReplicates) {
   PassUntilExport();
   ExportAndRefuse();
   EXPECT_LE(PassUntilExport(), 200ms);
+}
+
+TEST_F(SnapshotOrders, TheOperatorReadsOfTheFirstFailureAndOfTheEnd) {
+  Write(3);
+  CompactUnderPressure();
+  for (int i = 0; i < 3; ++i) {
+    PassUntilExport();
+    ExportAndRefuse("no\nroom" + std::string(10'000, '!'));
+  }
+  ASSERT_THAT(primary_.said, testing::ElementsAre(testing::ContainsRegex("node 3 failed.*room")));
+  EXPECT_EQ(primary_.said[0].find('\n'), std::string::npos);
+  EXPECT_LT(primary_.said[0].size(), 500U);
+  const LogIndex base = InstallUnderLoad().first;
+  ASSERT_EQ(primary_.said.size(), 2U);
+  EXPECT_EQ(primary_.said[1],
+            "node 3 has its snapshot, up to index " + std::to_string(base.value()));
 }
 
 // Run: C comes back after the cut, and A leads 21 shards of 5 GiB: 21 exports at a time.
