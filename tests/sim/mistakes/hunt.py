@@ -2,7 +2,8 @@
 """Runs simulators with a planted mistake until each is found, and fails where one is not.
 
 Each patch says in its head "Found within: N seeds". The seeds 1 to N are run, with 3 and with 5
-nodes, until something is wrong. "Run with: FLAG" adds a flag of the simulator.
+nodes, until something is wrong. "Run with: FLAG" adds a flag of the simulator. "Begin at: seed K"
+changes only their order, to K...N and 1...K-1: it names the seed that found a slow one last.
 """
 
 import argparse
@@ -30,14 +31,33 @@ def seeds_of(name):
     return int(found.group(1))
 
 
+def order_of(name):
+    """All of its seeds, as ranges in the order in which they are run."""
+    seeds = seeds_of(name)
+    named = re.search(r"^Begin at: seed (\d+)$", head_of(name), re.MULTILINE)
+    first = int(named.group(1)) if named else 1
+    if not 1 <= first <= seeds:
+        sys.exit(f"error: {name}.patch begins at seed {first} (name one from 1 to {seeds})")
+    return [part for part in (range(first, seeds + 1), range(1, first)) if part]
+
+
 def hunt(bin_dir, name):
+    """As hunt_among, for all of its seeds."""
+    for seeds in order_of(name):
+        result = hunt_among(bin_dir, name, seeds)
+        if result[0]:
+            break
+    return result
+
+
+def hunt_among(bin_dir, name, seeds):
     """Found or not, at which seed, by what, and after how many simulated seconds."""
     simulator = bin_dir / f"ringfort-sim-{name}"
     if not simulator.exists():
         sys.exit(f"error: there is no {simulator} (build it: cmake --build --target {simulator.name})")
     run = subprocess.run(
-        [str(simulator), "--stop", "--nodes=3,5", f"--seconds={SECONDS}",
-         f"--runs={seeds_of(name)}", *re.findall(r"^Run with: (--\S+)$", head_of(name), re.MULTILINE)],
+        [str(simulator), "--stop", "--nodes=3,5", f"--seconds={SECONDS}", f"--seed={seeds.start}",
+         f"--runs={len(seeds)}", *re.findall(r"^Run with: (--\S+)$", head_of(name), re.MULTILINE)],
         capture_output=True, text=True)
     wrong = re.search(r"seed (\d+), (\d+) nodes: WRONG.*\n  (.*)", run.stdout)
     total = re.search(r"calls, (\d+) simulated s", run.stdout)
