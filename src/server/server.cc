@@ -170,9 +170,16 @@ Status Server::OpenNode(ring::ClusterConfig config) {
        {&listener_options.in_flight_bytes_max, &listener_options.outbox_bytes_max}) {
     *most = std::min<std::uint64_t>(*most, flags_.memory.client_bytes / 8);
   }
-  auto listener = net::Listener::Open(listen_, loops, hooks, listener_options);
-  if (!listener.ok()) return listener.status();
-  listener_ = *std::move(listener);
+  // On the loop that accepts, so that no request reads listener_ before it is set.
+  const auto opened = std::make_shared<std::promise<Status>>();
+  std::future<Status> listens = opened->get_future();
+  loops.front()->Post([&, opened] {
+    auto listener = net::Listener::Open(listen_, loops, hooks, listener_options);
+    const Status status = listener.status();
+    if (status.ok()) listener_ = *std::move(listener);
+    opened->set_value(status);
+  });
+  if (Status status = listens.get(); !status.ok()) return status;
   LOG(INFO) << "node " << flags_.node << " of cluster " << node_->cluster_name() << " at "
             << address_ << (listen_ == address_ ? "" : ", listening on " + listen_) << ", boot "
             << dir_->identity().boot() << ", incarnation " << dir_->incarnation();
