@@ -118,11 +118,7 @@ TEST_F(HostTest, ANodeThatDoesNotRunYetEndsWhenItIsTold) {
                 NewOutput());
   ASSERT_TRUE(Eventually(seconds(10), [&] { return Takes(reads, SIGINT); }));
   reads.Signal(SIGINT);
-  const int ended = reads.Wait(seconds(3)).value_or(-1);
-#ifdef __SANITIZE_THREAD__
-  if (ended == 128 + SIGINT) return;  // Its runtime now and then lets a blocked signal through.
-#endif
-  EXPECT_EQ(ended, 0) << reads.Output();
+  EXPECT_EQ(reads.Wait(seconds(3)), 0) << reads.Output();
 }
 
 TEST_F(HostTest, ASecondSignalWaitsForNobody) {

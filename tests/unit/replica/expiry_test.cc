@@ -121,11 +121,12 @@ TEST_F(EntriesThatEnd, OneThatWasJustTouchedIsNotCopiedAgainAndAgainOnALoop) {
       entries.push_back(
           EntryOf(machine_.next() + entries.size(), At(kSecondUs, Write({7, ++sequence_}, write))));
     }
-    return machine_.machine().Apply(entries, /*may_wait=*/false).status().code();
+    const std::clock_t began = std::clock();
+    const Code code = machine_.machine().Apply(entries, /*may_wait=*/false).status().code();
+    EXPECT_LT(std::clock() - began, CLOCKS_PER_SEC) << "of processor time";
+    return code;
   };
-  const std::clock_t began = std::clock();
   EXPECT_EQ(behind_a_touch({4096, Check("a", proto::Condition::IF_PRESENT)}), Code::kOk);
-  EXPECT_LT(std::clock() - began, CLOCKS_PER_SEC) << "of processor time";
   EXPECT_EQ(behind_a_touch({Increment("a", 1)}), Code::kOverloaded) << "that one needs the value";
 }
 
