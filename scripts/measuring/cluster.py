@@ -71,10 +71,14 @@ def Config(nodes, shards, first_port=7101):
 
 
 class Cluster:
-    """Nodes on the ports from `first_port` on, by scripts/cluster. `programs` has the nodes' own; loads are always BIN's."""
+    """Nodes on the ports from `first_port` on, by scripts/cluster. `programs` has the nodes' own; loads are always BIN's.
+
+    The nodes get `flags`, and after them those of RINGFORT_NODE_FLAGS, which so have the last word.
+    """
 
     def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags="", first_port=7101, pin=False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="ringfort-measure-"))
+        flags += " " + os.environ.get("RINGFORT_NODE_FLAGS", "")
         self.env = dict(os.environ, RINGFORT_CLUSTER_DIR=str(self.home / "cluster"), RINGFORT_BIN_DIR=str(programs),
                         RINGFORT_NODE_FLAGS=flags, RINGFORT_SEEDS=f"127.0.0.1:{first_port}")
         self.certs = self.home / "cluster/certs"

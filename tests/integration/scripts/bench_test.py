@@ -73,6 +73,17 @@ class BenchTest(unittest.TestCase):
                 measure.send_signal(signal.SIGHUP)
             self.assertEqual(os.listdir(folder), [])
 
+    def assertScriptFails(self, why, words, **env):
+        with self.assertRaises(subprocess.CalledProcessError) as failed:
+            Output([ROOT / "scripts/bench", *words.split()], env=dict(os.environ, **env))
+        self.assertIn(why, failed.exception.stderr)
+
+    def test_the_callers_flags_reach_the_nodes(self):
+        self.assertScriptFails("--write_buffer_mb", "compaction --rounds=1 --seconds=1", RINGFORT_NODE_FLAGS="--write_buffer_mb=1")
+
+    def test_a_run_without_a_compaction_gives_no_figure(self):
+        self.assertScriptFails("did not compact", "compaction --rounds=1 --seconds=1", RINGFORT_NODE_FLAGS="--write_buffer_mb=256")
+
     def test_script(self):
         words = "floods --only=handshakes --rounds=1 --seconds=1 --format=json"
         [row] = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["floods"]
