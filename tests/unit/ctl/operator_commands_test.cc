@@ -65,6 +65,19 @@ TEST_F(OperatorCommands, EachChangeAsksForWhatItSays) {
   EXPECT_EQ(cluster_->changes[5].zone, "west");
 }
 
+TEST_F(OperatorCommands, WithTlsARemovalSaysThatTheCertificateIsLeft) {
+  const std::string tls = "--tls=certs/admin";
+  const auto revokes = EndsWith("ringfortctl certs revoke CERTS node-3\n");
+  EXPECT_THAT(Ctl({"node", "remove", "3", tls}).out, revokes);
+  EXPECT_THAT(Ctl({"node", "replace", "3", "4", tls}).out, revokes);
+  const Outcome json = Ctl({"node", "remove", "3", tls, "--format=json"});
+  EXPECT_TRUE(Json::accept(json.out));
+  EXPECT_THAT(json.err, revokes);
+  EXPECT_THAT(Ctl({"node", "remove", "3"}).out, Not(revokes));
+  EXPECT_THAT(Ctl({"node", "drain", "3", tls}).out, Not(revokes));
+  EXPECT_THAT(Ctl({"node", "remove", "3", tls, "--dry-run"}).out, Not(revokes));
+}
+
 TEST_F(OperatorCommands, ADryRunShowsThePlanAndWaitsForNothing) {
   cluster_->plan.map_version = 0;
   const Outcome text = Ctl({"node", "drain", "3", "--dry-run", "--wait"});

@@ -50,18 +50,24 @@ Result<NodeChange> ReadChange(const cli::CommandLine& line, NodeChange::Kind kin
   return change;
 }
 
+bool Removes(NodeChange::Kind kind) {
+  return kind == NodeChange::Kind::kRemove || kind == NodeChange::Kind::kReplace;
+}
+
 bool Empties(NodeChange::Kind kind) {
-  return kind == NodeChange::Kind::kDrain || kind == NodeChange::Kind::kRemove ||
-         kind == NodeChange::Kind::kReplace;
+  return kind == NodeChange::Kind::kDrain || Removes(kind);
 }
 
 WaitGoal GoalOf(const NodeChange& change) {
-  switch (change.kind) {
-    case NodeChange::Kind::kDrain: return Emptied(change.node);
-    case NodeChange::Kind::kRemove:
-    case NodeChange::Kind::kReplace: return Removed(change.node);
-    default: return NothingMoves();
-  }
+  if (Removes(change.kind)) return Removed(change.node);
+  return Empties(change.kind) ? Emptied(change.node) : NothingMoves();
+}
+
+/// A removal takes no certificate back (decision 0021).
+std::string RevokeHint(std::uint32_t node) {
+  return "its certificate still lets it join; once it is gone: ringfortctl certs revoke CERTS "
+         "node-" +
+         std::to_string(node);
 }
 
 }  // namespace
@@ -77,6 +83,7 @@ int RunNodeChange(const cli::CommandLine& line, Client& client, Terminal& termin
                            .done = "node " + std::to_string(change->node) + " " + made.done,
                            .goal = GoalOf(*change)};
   if (Empties(made.kind)) ordered.emptied = {change->node};
+  if (Removes(made.kind) && !line.Text("tls").empty()) ordered.hint = RevokeHint(change->node);
   return FinishChange(line, client, terminal, ordered, client.ChangeNode(*change));
 }
 

@@ -48,6 +48,9 @@ int FinishChange(const cli::CommandLine& line, Client& client, Terminal& termina
     terminal.out << change.done << ": " << PlanSummary(*plan) << PausedText(client, *plan)
                  << std::endl;
   }
+  if (!dry_run && !change.hint.empty()) {
+    (as_json ? terminal.err : terminal.out) << change.hint << std::endl;
+  }
   std::string summary;
   if (line.Switch("wait") && !dry_run) {
     Result<std::string> waited =

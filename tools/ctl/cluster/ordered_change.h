@@ -27,6 +27,8 @@ struct OrderedChange {
   WaitGoal goal;
   /// The nodes that it empties, beyond those that are being emptied already.
   std::vector<std::uint32_t> emptied = {};
+  /// What is left to the operator once it is ordered, in one line; empty: nothing.
+  std::string hint = {};
 };
 
 /// For a command with --format, --dry-run and WaitFlags. `plan`: how the cluster has answered. The
