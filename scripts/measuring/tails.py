@@ -23,8 +23,14 @@ def ThreadSeconds(pids):
     return seconds
 
 
+def Summary(intervals):
+    p99_ms = sorted(one["p99_us"] / 1000 for one in intervals)
+    return {"intervals": len(intervals), "per_second": statistics.fmean(one["ops_per_second"] for one in intervals),
+            "median_p99_ms": statistics.median(p99_ms), "ninth_decile_p99_ms": p99_ms[len(p99_ms) * 9 // 10], "worst_p99_ms": p99_ms[-1]}
+
+
 def Compaction(programs, seconds):
-    """Puts of 1,000 bytes, 64 outstanding. The intervals of one run, sorted by what RocksDB did in them on any node."""
+    """Puts of 1,000 bytes, 64 outstanding. The intervals of one run, sorted by what RocksDB did in them on any node; then all of them."""
     with Cluster(programs=programs, flags="--write_buffer_mb=64") as cluster:  # Or none would begin within a minute.
         words = [BIN / "ringfort-bench", "put", "--outstanding=64", "--value_bytes=1000", "--keys=1000000", "--warmup=1ms",
                  f"--seconds={seconds}s", f"--interval={INTERVAL_S * 1000:.0f}ms", "--format=json"]
@@ -39,7 +45,5 @@ def Compaction(programs, seconds):
     found = {work: [] for work in ("nothing", *THREADS)}
     for interval, before, after in zip(json.loads(out)["intervals"], looks, looks[1:]):
         found[next((work for work, name in THREADS.items() if after[name] - before[name] > BUSY_S), "nothing")].append(interval)
-    return [{"beside": work, "intervals": len(intervals),
-             "per_second": statistics.median(one["ops_per_second"] for one in intervals),
-             "median_p99_ms": statistics.median(one["p99_us"] for one in intervals) / 1000,
-             "worst_p99_ms": max(one["p99_us"] for one in intervals) / 1000} for work, intervals in found.items() if intervals]
+    found["anything"] = [interval for intervals in found.values() for interval in intervals]
+    return [{"beside": work, **Summary(intervals)} for work, intervals in found.items() if intervals]

@@ -4,6 +4,7 @@
 #include "rocks/end_times.h"
 
 #include <algorithm>
+#include <array>
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
@@ -24,6 +25,9 @@ constexpr std::uint64_t kMiB = 1024 * kKiB;
 /// At these sizes RocksDB would flush by itself: never. (More than 64 GiB it does not take.)
 constexpr std::uint64_t kMemtableBytesNever = std::uint64_t{64} << 30;
 constexpr std::size_t kMemtablesBytesNever = std::size_t{1} << 50;
+/// At so many tables on level 0 a shard is compacted. RocksDB's own choice is 4. They have no
+/// common factor, so that their turns seldom meet.
+constexpr std::array kLevel0Triggers = {3, 4, 5, 7};
 
 rocksdb::DBOptions NodeOptions(const Options& options,
                                std::shared_ptr<rocksdb::WriteBufferManager> write_buffers) {
@@ -102,6 +106,14 @@ Budgets::Budgets(const Options& options)
       column_family(ReplicaOptions(cache)) {
   db.env = env.get();
   column_family.compaction_filter_factory = filters;
+}
+
+// Shards fill at the same pace. With one trigger, all would be compacted at once (decision 0045).
+rocksdb::ColumnFamilyOptions Budgets::OptionsOf(ShardId shard) const {
+  rocksdb::ColumnFamilyOptions family = column_family;
+  family.level0_file_num_compaction_trigger =
+      kLevel0Triggers.at(shard.value() % kLevel0Triggers.size());
+  return family;
 }
 
 }  // namespace ringfort::rocks

@@ -61,6 +61,9 @@ struct Options {
 struct Budgets {
   explicit Budgets(const Options& options);
 
+  /// `column_family`, with what differs from shard to shard.
+  [[nodiscard]] rocksdb::ColumnFamilyOptions OptionsOf(ShardId shard) const;
+
   /// Counts what the memtables take.
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers;
   std::unique_ptr<FlushPolicy> flushes;

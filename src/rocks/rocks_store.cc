@@ -27,17 +27,17 @@ Status RocksStore::Create(const std::vector<Name>& names) {
   budgets_.writes->WaitForRoom();
   const std::lock_guard lock(mutex_);
   std::vector<Name> missing;
-  std::vector<std::string> family_names;
+  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const Name& name : names) {
     // An entry at once, so that a name given twice is made once.
     if (!families_.try_emplace(name).second) continue;
     missing.push_back(name);
-    family_names.push_back(FamilyName(name));
+    descriptors.emplace_back(FamilyName(name), budgets_.OptionsOf(name.shard));
   }
   if (missing.empty()) return {};
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  const rocksdb::Status created = ChangeFamilies(
-      [&] { return db_->CreateColumnFamilies(budgets_.column_family, family_names, &handles); });
+  const rocksdb::Status created =
+      ChangeFamilies([&] { return db_->CreateColumnFamilies(descriptors, &handles); });
   for (std::size_t i = 0; i < missing.size(); ++i) {
     if (i < handles.size()) {
       families_[missing[i]].handle = handles[i];
@@ -47,7 +47,7 @@ Status RocksStore::Create(const std::vector<Name>& names) {
     }
   }
   if (created.ok()) return {};
-  const Status error = FinalStatus(created, "create " + family_names.front());
+  const Status error = FinalStatus(created, "create " + descriptors.front().name);
   errors_->Record(error);
   return error;
 }

@@ -140,11 +140,13 @@ Status RocksStore::OpenFiles(bool exists) {
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   descriptors.reserve(names.size());
   for (const std::string& name : names) {
-    if (name != rocksdb::kDefaultColumnFamilyName && !ParseFamilyName(name).has_value()) {
+    const std::optional<Name> replica = ParseFamilyName(name);
+    if (name != rocksdb::kDefaultColumnFamilyName && !replica) {
       return {Code::kCorruption, options_.dir + " holds a column family " + name +
                                      ", which Ringfort did not make (choose another directory)"};
     }
-    descriptors.emplace_back(name, budgets_.column_family);
+    descriptors.emplace_back(name,
+                             replica ? budgets_.OptionsOf(replica->shard) : budgets_.column_family);
     if (!marks_->Of(name).ok()) descriptors.back().options.disable_auto_compactions = true;
   }
 

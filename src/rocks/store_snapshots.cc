@@ -79,12 +79,13 @@ Status RocksStore::Adopt(Name name, const rocksdb::ExportImportFilesMetaData& ta
   // refuses the second.
   rocksdb::ImportColumnFamilyOptions import;
   import.move_files = true;  // By links: the tables are synced already.
+  const rocksdb::ColumnFamilyOptions family = budgets_.OptionsOf(name.shard);
   rocksdb::ColumnFamilyHandle* handle = nullptr;
   const rocksdb::Status made = ChangeFamilies([&] {
     return tables.files.empty()  // RocksDB imports no less than one table.
-               ? db_->CreateColumnFamily(budgets_.column_family, FamilyName(name), &handle)
-               : db_->CreateColumnFamilyWithImport(budgets_.column_family, FamilyName(name), import,
-                                                   tables, &handle);
+               ? db_->CreateColumnFamily(family, FamilyName(name), &handle)
+               : db_->CreateColumnFamilyWithImport(family, FamilyName(name), import, tables,
+                                                   &handle);
   });
   if (made.ok()) {
     const std::lock_guard lock(mutex_);

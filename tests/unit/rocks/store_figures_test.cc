@@ -6,6 +6,8 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <thread>
+#include <vector>
 
 #include "rocks/rocks_store.h"
 #include "tests/unit/rocks/scratch_dir.h"
@@ -47,6 +49,34 @@ TEST_F(StoreFigures, CountTablesThatWaitForACompaction) {
   }
   EXPECT_GT(store_->PendingCompactionBytes(), 0U);
   ExpectFigure("estimate-pending-compaction-bytes", store_->PendingCompactionBytes());
+}
+
+// Decision 0045. The run: all shards fill at one pace, and get their fourth table together.
+TEST_F(StoreFigures, ShowThatShardsAreNotAllCompactedAtOnce) {
+  constexpr std::uint32_t kShards = 8;
+  std::vector<storage::ShardStore::Name> names;
+  for (std::uint32_t i = 0; i < kShards; ++i) names.push_back({ShardId(i), storage::Generation(1)});
+  std::uint64_t level0 = 0;
+  for (int round = 1; round <= 14; ++round) {
+    if (round % 7 == 1) {  // Shards that are new, then such that a start finds.
+      store_.reset();
+      store_ = RocksStore::Open(scratch_.options()).value();
+      ASSERT_TRUE(store_->Create(names).ok());
+    }
+    for (const storage::ShardStore::Name name : names) {
+      data_ = std::static_pointer_cast<RocksShard>(store_->Open(name).value());
+      Put();
+      ASSERT_TRUE(data_->Flush().ok());
+      data_.reset();
+    }
+    while (store_->PendingCompactionBytes() > 0) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    const std::uint64_t flushed = level0 + kShards;
+    level0 = store_->FilesByLevel().at(0);
+    EXPECT_GE(level0, flushed / 3) << "after round " << round;
+    EXPECT_LE(level0, 4 * kShards) << "after round " << round;
+  }
 }
 
 TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
