@@ -15,6 +15,7 @@
 #include <rocksdb/file_system.h>
 
 #include "rocks/rocks_store.h"
+#include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -80,13 +81,6 @@ class DiskTrouble : public testing::Test {
   }
   /// Too large to wait outside of RocksDB.
   static storage::Mutation Large() { return {.key = "large", .value = std::string(3000, 'v')}; }
-  static bool Await(const std::function<bool()>& holds, std::chrono::milliseconds patience) {
-    const auto end = std::chrono::steady_clock::now() + patience;
-    while (!holds() && std::chrono::steady_clock::now() < end) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
-    return holds();
-  }
 
   /// While `change` waits for the disk, what a loop does with another replica ends.
   void ExpectNoLoopWaitsFor(const std::function<Status()>& change) {

@@ -6,10 +6,10 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "rocks/rocks_store.h"
+#include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -51,33 +51,37 @@ TEST_F(StoreFigures, CountTablesThatWaitForACompaction) {
   ExpectFigure("estimate-pending-compaction-bytes", store_->PendingCompactionBytes());
 }
 
-// Decision 0045. The run: all shards fill at one pace, and get their fourth table together.
-TEST_F(StoreFigures, ShowThatShardsAreNotAllCompactedAtOnce) {
+/// Whether the store is opened again after its shards were made.
+class ShardsAtOnePace : public StoreFigures, public testing::WithParamInterface<bool> {};
+
+// Decision 0045. The run: all shards get their fourth table together.
+TEST_P(ShardsAtOnePace, AreNotAllCompactedAtOnce) {
   constexpr std::uint32_t kShards = 8;
   std::vector<storage::ShardStore::Name> names;
   for (std::uint32_t i = 0; i < kShards; ++i) names.push_back({ShardId(i), storage::Generation(1)});
+  store_ = RocksStore::Open(scratch_.options()).value();
+  ASSERT_TRUE(store_->Create(names).ok());
+  if (GetParam()) {
+    store_.reset();
+    store_ = RocksStore::Open(scratch_.options()).value();
+  }
   std::uint64_t level0 = 0;
   for (int round = 1; round <= 14; ++round) {
-    if (round % 7 == 1) {  // Shards that are new, then such that a start finds.
-      store_.reset();
-      store_ = RocksStore::Open(scratch_.options()).value();
-      ASSERT_TRUE(store_->Create(names).ok());
-    }
     for (const storage::ShardStore::Name name : names) {
       data_ = std::static_pointer_cast<RocksShard>(store_->Open(name).value());
       Put();
       ASSERT_TRUE(data_->Flush().ok());
-      data_.reset();
     }
-    while (store_->PendingCompactionBytes() > 0) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
+    ASSERT_TRUE(
+        Await([&] { return store_->PendingCompactionBytes() == 0; }, std::chrono::seconds(30)));
     const std::uint64_t flushed = level0 + kShards;
     level0 = store_->FilesByLevel().at(0);
     EXPECT_GE(level0, flushed / 3) << "after round " << round;
     EXPECT_LE(level0, 4 * kShards) << "after round " << round;
   }
 }
+
+INSTANTIATE_TEST_SUITE_P(NewAndAfterAStart, ShardsAtOnePace, testing::Bool());
 
 TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
   Options options = scratch_.options();
