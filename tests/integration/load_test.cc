@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <utility>
 
 #include "tests/integration/local_cluster.h"
 
@@ -31,19 +32,20 @@ TEST(Load, AnInterruptEndsItWithTheFiguresOfAllIntervals) {
   options.interval = milliseconds(200);
   int intervals = 0;
   bench::LoadResult parts;
-  const auto result =
-      bench::RunLoad(client_options, options, [&](const bench::LoadResult& interval) {
+  auto clients = bench::ConnectClients(client_options, options);
+  ASSERT_TRUE(clients.ok()) << clients.status().ToString();
+  const bench::LoadResult result =
+      bench::RunLoad(*std::move(clients), options, [&](const bench::LoadResult& interval) {
         parts.Add(interval);
         if (++intervals == 3) std::raise(SIGINT);
       });
-  ASSERT_TRUE(result.ok()) << result.status().ToString();
   EXPECT_EQ(intervals, 4);  // The last is what was answered until the interrupt was seen.
-  EXPECT_GE(result->latencies.count(), 16U);
-  EXPECT_EQ(result->latencies.count(), parts.latencies.count());
-  EXPECT_EQ(result->latencies.max(), parts.latencies.max());
-  EXPECT_EQ(result->errors, parts.errors);
-  EXPECT_DOUBLE_EQ(result->seconds, parts.seconds);
-  EXPECT_GE(result->seconds, 0.6);
+  EXPECT_GE(result.latencies.count(), 16U);
+  EXPECT_EQ(result.latencies.count(), parts.latencies.count());
+  EXPECT_EQ(result.latencies.max(), parts.latencies.max());
+  EXPECT_EQ(result.errors, parts.errors);
+  EXPECT_DOUBLE_EQ(result.seconds, parts.seconds);
+  EXPECT_GE(result.seconds, 0.6);
 }
 
 }  // namespace

@@ -100,7 +100,7 @@ class Lane {
       return;
     }
     in_flight_ = outstanding_;
-    for (std::size_t i = 0; i < outstanding_; ++i) Send(Choose(), Clock::now());
+    for (std::size_t i = 0; i < outstanding_; ++i) SendNow();
   }
 
   /// Adds what was answered since the last call.
@@ -126,6 +126,8 @@ class Lane {
     RequestKind kind = RequestKind::kRead;
     std::uint64_t key = 0;
     std::uint32_t scan_entries = 0;
+    /// It is sent after the warm-up, whenever it was due.
+    bool is_counted = false;
   };
 
   void Pace() {
@@ -137,23 +139,37 @@ class Lane {
       const std::chrono::duration<double> offset(static_cast<double>(turn * options_.burst) /
                                                  options_.rate);
       const auto begin = start + std::chrono::duration_cast<Clock::duration>(offset);
+      Clock::time_point now = Clock::now();
       {
         std::unique_lock lock(mutex_);
         // A wait that is over would still cost a system call.
-        if (Clock::now() < begin) stops_.wait_until(lock, begin, [this] { return stopped_; });
-        if (stopped_) return;
+        if (now < begin) {
+          stops_.wait_until(lock, begin, [this] { return stopped_; });
+          now = Clock::now();
+        }
+        if (stopped_) {
+          const std::chrono::duration<double> behind = std::max(now, begin) - begin;
+          answered_.not_begun =
+              static_cast<std::uint64_t>(behind.count() * options_.rate) / options_.clients;
+          return;
+        }
         ++in_flight_;
       }
-      Send(Choose(), begin);
+      Send(Choose(now), begin);
     }
   }
 
-  Choice Choose() {
+  void SendNow() {
+    const Clock::time_point now = Clock::now();
+    Send(Choose(now), now);
+  }
+
+  Choice Choose(Clock::time_point now) {
     const std::lock_guard lock(mutex_);
     std::uint64_t dice = random_() % 100;
     std::size_t kind = 0;
     while (dice >= options_.workload.mix[kind]) dice -= options_.workload.mix[kind++];
-    Choice choice{.kind = static_cast<RequestKind>(kind)};
+    Choice choice{.kind = static_cast<RequestKind>(kind), .is_counted = now >= counted_from_};
     choice.key = choice.kind == RequestKind::kInsert ? keys_->BeginInsert()
                                                      : picker_.Pick(random_, keys_->there());
     choice.scan_entries = 1 + static_cast<std::uint32_t>(random_() % options_.scan_entries_max);
@@ -196,10 +212,10 @@ class Lane {
     if (choice.kind == RequestKind::kInsert) keys_->EndInsert(choice.key);
     {
       const std::lock_guard lock(mutex_);
-      ++answered_.answered;
+      if (status.code() != Code::kOverloaded) ++answered_.answered;
       if (is_right.has_value()) ++answered_.checked;
       if (is_right == false) ++answered_.wrong;
-      if (begin >= counted_from_) {
+      if (choice.is_counted) {
         if (status.ok()) {
           answered_.latencies.Record(now - begin);
           answered_.by_kind[static_cast<std::size_t>(choice.kind)].Record(now - begin);
@@ -217,7 +233,7 @@ class Lane {
         return;
       }
     }
-    Send(Choose(), Clock::now());
+    SendNow();
   }
 
   const LoadOptions options_;
@@ -251,6 +267,7 @@ void LoadResult::Add(const LoadResult& other) {
   checked += other.checked;
   wrong += other.wrong;
   answered += other.answered;
+  not_begun += other.not_begun;
 }
 
 Status LoadKeys(Client& client, const LoadOptions& options,
@@ -259,10 +276,12 @@ Status LoadKeys(Client& client, const LoadOptions& options,
   for (std::uint64_t key = 0; key < options.keys;) {
     std::vector<Entry> entries;
     for (; entries.size() < at_once && key < options.keys; ++key) {
-      entries.push_back({KeyOf(options, key), std::string(options.value_bytes, '\0')});
+      entries.push_back(
+          {KeyOf(options, key), std::string(options.value_bytes, '\0'), options.put.ttl});
       FillValue(key, &entries.back().value);
     }
-    for (const Result<Version>& written : client.PutMany(entries)) {
+    for (const Result<Version>& written :
+         client.PutMany(entries, {.at_least_once = options.put.at_least_once})) {
       if (!written.ok()) return written.status();
     }
     on_progress(key);
@@ -270,14 +289,24 @@ Status LoadKeys(Client& client, const LoadOptions& options,
   return Status::Ok();
 }
 
-Result<LoadResult> RunLoad(const ClientOptions& client_options, const LoadOptions& options,
-                           const std::function<void(const LoadResult&)>& on_interval) {
-  KeySpace keys(options.keys);
-  std::vector<std::unique_ptr<Lane>> lanes;
-  for (std::size_t i = 0; i < options.clients; ++i) {
+Result<std::vector<Client>> ConnectClients(const ClientOptions& client_options,
+                                           const LoadOptions& options) {
+  std::vector<Client> clients;
+  while (clients.size() < options.clients) {
     Result<Client> client = Client::Connect(client_options);
     if (!client.ok()) return client.status();
-    lanes.push_back(std::make_unique<Lane>(std::move(client).value(), options, i, &keys));
+    clients.push_back(*std::move(client));
+  }
+  return clients;
+}
+
+LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
+                   const std::function<void(const LoadResult&)>& on_interval) {
+  KeySpace keys(options.keys);
+  std::vector<std::unique_ptr<Lane>> lanes;
+  lanes.reserve(clients.size());
+  for (Client& client : clients) {
+    lanes.push_back(std::make_unique<Lane>(std::move(client), options, lanes.size(), &keys));
   }
   const cli::Interrupt interrupt;
   const Clock::time_point counted_from = Clock::now() + options.warmup;

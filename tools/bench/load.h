@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "ringfort/client.h"
 #include "tools/bench/error_counts.h"
@@ -62,8 +63,10 @@ struct LoadResult {
   /// Values that were read and compared with their key, and those that were another key's.
   std::uint64_t checked = 0;
   std::uint64_t wrong = 0;
-  /// All that were answered, in the warm-up, too.
+  /// All that were answered, in the warm-up, too; but for those refused as too many.
   std::uint64_t answered = 0;
+  /// With a rate: requests that were due at the end, and that this program had not come to.
+  std::uint64_t not_begun = 0;
 
   void Add(const LoadResult& other);
 };
@@ -81,13 +84,18 @@ constexpr std::uint64_t LoadAtOnce(std::size_t value_bytes) {
 Status LoadKeys(Client& client, const LoadOptions& options,
                 const std::function<void(std::uint64_t)>& on_progress);
 
-/// Requests that begin before the warm-up is over are not counted. The outstanding requests
-/// together stay far below ClientOptions::pending_bytes_max: a request that the client refuses at
-/// once would be sent again at once, for ever deeper. SIGINT or SIGTERM ends it early, with the
-/// figures so far. `on_interval` is called by the caller's thread at the end of each interval, with
-/// what was answered in it; what is outstanding at the end counts to the last.
-Result<LoadResult> RunLoad(const ClientOptions& client_options, const LoadOptions& options,
-                           const std::function<void(const LoadResult&)>& on_interval);
+/// A client for each of options.clients.
+Result<std::vector<Client>> ConnectClients(const ClientOptions& client_options,
+                                           const LoadOptions& options);
+
+/// `clients` are those of ConnectClients. Requests that are sent before the warm-up is over are not
+/// counted. The outstanding requests together stay far below ClientOptions::pending_bytes_max: a
+/// request that the client refuses at once would be sent again at once, for ever deeper. SIGINT or
+/// SIGTERM ends it early, with the figures so far. `on_interval` is called by the caller's thread
+/// at the end of each interval, with what was answered in it; what is outstanding at the end counts
+/// to the last.
+LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
+                   const std::function<void(const LoadResult&)>& on_interval);
 
 /// The command: `put`, `get`, `scan`, `mixed` or `ycsb`.
 int RunLoadCommand(const cli::CommandLine& line);

@@ -103,6 +103,7 @@ void PrintJson(const cli::CommandLine& line, const LoadOptions& options, const L
                                  {"value_bytes", options.value_bytes}};
   json.update(FiguresJson(result));
   json["answered"] = result.answered;
+  if (options.rate > 0) json["not_begun"] = result.not_begun;
   json["values_checked"] = result.checked;
   json["values_wrong"] = result.wrong;
   nlohmann::ordered_json& cpu = json["cpu_seconds_per_million"];
@@ -149,6 +150,12 @@ void PrintText(const std::string& title, const LoadResult& result, const Process
   std::cout << title << ", " << cli::FixedText(result.seconds, 1) << " s: " << FiguresText(result)
             << "\n";
   PrintKinds(result);
+  // A few are always due at the moment of the end.
+  if (result.not_begun > result.answered / 100) {
+    std::cout << "  " << cli::CountText(result.not_begun)
+              << " requests were due and not begun: this program could not keep the rate, and its"
+                 " delay is in the latencies (lower --rate, or raise --clients)\n";
+  }
   std::cout << "  processor seconds for a million: client " << cli::FixedText(cost.client, 1);
   for (const auto& [node, time] : cost.nodes) {
     std::cout << ", node " << node << " " << cli::FixedText(time, 1);
@@ -197,28 +204,29 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
       std::cout << cli::FixedText(passed, 1) << " s: " << FiguresText(part) << std::endl;
     }
   };
+  Result<std::vector<Client>> clients = ConnectClients(cli::OptionsOf(line), options);
+  if (!clients.ok()) return clients.status();
   const ProcessorTimes before = ReadProcessorTimes(client);
-  const Result<LoadResult> result = RunLoad(cli::OptionsOf(line), options, on_interval);
+  const LoadResult result = RunLoad(*std::move(clients), options, on_interval);
   progress.Clear();
-  if (!result.ok()) return result.status();
-  if (result->seconds == 0) {
+  if (result.seconds == 0) {
     return {Code::kCancelled, "interrupted while it warmed up (let it run longer than --warmup)"};
   }
-  const ProcessorTimes cost = PerRequest(before, ReadProcessorTimes(client), result->answered);
+  const ProcessorTimes cost = PerRequest(before, ReadProcessorTimes(client), result.answered);
   if (as_json) {
-    PrintJson(line, options, *result, cost, intervals);
+    PrintJson(line, options, result, cost, intervals);
   } else {
-    PrintText(TitleOf(line, options), *result, cost);
+    PrintText(TitleOf(line, options), result, cost);
   }
-  if (result->wrong > 0) {
+  if (result.wrong > 0) {
     return {Code::kCorruption,
-            cli::CountText(result->wrong) +
+            cli::CountText(result.wrong) +
                 " reads did not find what a load writes under their key (run --phase=load first; "
                 "if nobody else writes these keys, run ringfortctl verify)"};
   }
-  if (result->latencies.count() > 0) return Status::Ok();
+  if (result.latencies.count() > 0) return Status::Ok();
   return {Code::kUnavailable,
-          "no request succeeded: " + ErrorText(result->errors) + " (look at ringfortctl status)"};
+          "no request succeeded: " + ErrorText(result.errors) + " (look at ringfortctl status)"};
 }
 
 Status RunPhases(const cli::CommandLine& line) {

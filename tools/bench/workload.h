@@ -22,8 +22,8 @@ using Mix = std::array<std::uint32_t, 5>;
 
 enum class Distribution : std::uint8_t {
   kUniform,
-  kZipfian,  ///< A few keys, anywhere, are asked for most: of rank n with weight 1 / n^0.99.
-  kLatest,   ///< The same of those that were inserted last.
+  kZipfian,  ///< Rank n has the weight 1 / n^0.99, and a hash of the rank names its key.
+  kLatest,   ///< The same weights; rank 1 is the key that was inserted last.
 };
 
 struct Workload {
@@ -48,8 +48,9 @@ class KeyPicker {
 
   const Distribution distribution_;
   const std::uint64_t first_keys_;
-  double zeta_ = 0;
-  double eta_ = 0;
+  const std::uint64_t ranks_;
+  const double zeta_;
+  const double eta_;
 };
 
 /// The keys that there are, as their numbers from 0; inserts add to them. Thread-safe.

@@ -51,6 +51,17 @@ class BenchTest(unittest.TestCase):
             self.assertGreaterEqual(sum(interval["ok"] > 0 for interval in ran["intervals"]), 6)
             self.assertAlmostEqual(ran["ops_per_second"], 10, delta=2)
 
+    def test_a_rate_that_the_program_cannot_keep_is_said(self):
+        with Cluster(shards=4) as cluster:
+            ran = cluster.Bench("get", "--keys=200", "--rate=10000000", "--warmup=1s", "--seconds=300ms")
+            self.assertGreater(ran["not_begun"], 1_000_000)
+            self.assertGreater(ran["ok"] + sum(ran["errors"].values()), 0)
+
+    def test_what_is_loaded_has_the_time_to_live(self):
+        with Cluster(shards=4) as cluster:
+            cluster.Bench("get", *SHORT, "--phase=load", "--ttl=1h")
+            self.assertIn("ttl_ms", cluster.Ctl("get", "bench/0"))
+
     def test_a_ledger_keeps_its_account(self):
         with Cluster(shards=4) as cluster:
             file = cluster.home / "ledger.txt"

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <functional>
 #include <numeric>
-#include <utility>
 #include <vector>
 
 namespace ringfort::bench {
@@ -25,27 +24,40 @@ TEST(Ycsb, EachMixIsAHundredRequests) {
   }
 }
 
-/// How often the most asked key, and the ten most asked keys, are drawn.
-std::pair<double, double> Shares(Distribution distribution) {
+/// Of all draws, the share of each of 1,000 keys, the largest first.
+std::vector<double> Shares(Distribution distribution) {
   constexpr std::uint64_t kKeys = 1000;
   constexpr int kDraws = 200'000;
   const KeyPicker picker(distribution, kKeys);
   std::mt19937_64 random(1);
-  std::vector<int> drawn(kKeys);
-  for (int i = 0; i < kDraws; ++i) ++drawn.at(picker.Pick(random, kKeys));
-  std::ranges::sort(drawn, std::greater<>());
-  const double ten = std::accumulate(drawn.begin(), drawn.begin() + 10, 0.0);
-  return {drawn[0] / double{kDraws}, ten / kDraws};
+  std::vector<double> shares(kKeys);
+  for (int i = 0; i < kDraws; ++i) shares.at(picker.Pick(random, kKeys)) += 1.0 / kDraws;
+  std::ranges::sort(shares, std::greater<>());
+  return shares;
 }
 
-// By the weights 1 / n^0.99 of a thousand keys: 13 % and 38 %. Two ranks may share a key.
-TEST(KeyPicker, AZipfianAsksForAFewKeysMostly) {
-  for (const Distribution distribution : {Distribution::kZipfian, Distribution::kLatest}) {
-    const auto [first, ten] = Shares(distribution);
-    EXPECT_NEAR(first, 0.13, 0.03);
-    EXPECT_NEAR(ten, 0.39, 0.05);
-  }
-  EXPECT_LT(Shares(Distribution::kUniform).first, 0.002);
+double FirstTen(const std::vector<double>& shares) {
+  return std::accumulate(shares.begin(), shares.begin() + 10, 0.0);
+}
+
+// By the weights 1 / n^0.99 of YCSB's 10^10 ranks: 3.8 % and 11 %. Each key also has a thousandth
+// of the rest.
+TEST(KeyPicker, AZipfianIsThatOfYcsb) {
+  const std::vector<double> shares = Shares(Distribution::kZipfian);
+  EXPECT_NEAR(shares.front(), 0.038, 0.003);
+  EXPECT_NEAR(FirstTen(shares), 0.12, 0.01);
+  EXPECT_GT(shares.back(), 0) << "a key is never asked for";
+}
+
+// By the same weights of a thousand ranks: 13 % and 38 %.
+TEST(KeyPicker, OfTheLatestAFewAreAskedForMostly) {
+  const std::vector<double> shares = Shares(Distribution::kLatest);
+  EXPECT_NEAR(shares.front(), 0.13, 0.01);
+  EXPECT_NEAR(FirstTen(shares), 0.39, 0.02);
+}
+
+TEST(KeyPicker, AUniformHasNoHotKey) {
+  EXPECT_LT(Shares(Distribution::kUniform).front(), 0.002);
 }
 
 // Else YCSB E asks for all keys alike.
