@@ -88,7 +88,8 @@ class RINGFORT_EXPORT Client {
  public:
   /// Finds the cluster through the seeds and starts the client's thread. kInvalidArgument: a seed
   /// is no HOST:PORT. kUnavailable: every seed refused (at once), or none answered in time; the
-  /// message names each and why. kOverloaded: the nodes take no more connections.
+  /// message names each and why. kOverloaded: the nodes take no more connections. kIoError: the
+  /// process has no descriptor or thread left.
   static Result<Client> Connect(ClientOptions options);
 
   Client(Client&&) noexcept;

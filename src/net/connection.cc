@@ -114,6 +114,9 @@ void Connection::SetSocketOptions() {
 asio::awaitable<void> Connection::DialAndRead(std::shared_ptr<Connection> self, Address address,
                                               Duration answer_max) {
   const ErrorCode error = co_await io_->dialer->Connect(std::move(address), answer_max);
+  // A dial can fail before it waits for anything, and so inside Dial(): for want of a descriptor,
+  // or of a name that is known not to exist.
+  if (error) co_await asio::post(loop_->context(), asio::use_awaitable);
   if (!closed() && error) {
     CloseNow(ReasonFor(error));
   } else if (!closed()) {
@@ -393,9 +396,12 @@ CloseReason Connection::ReasonFor(ErrorCode error) const {
               {Code::kUnavailable, remote_ + " refused the connection; check that a "
                                              "node runs there"}};
     }
-    return {Kind::kUnreachable,
-            {Code::kUnavailable,
-             "cannot connect to " + remote_ + ": " + error.message() + "; check the address"}};
+    const char* const next_step = error == asio::error::no_descriptors
+                                      ? "; raise this process's limit (ulimit -n)"
+                                      : "; check the address";
+    return {
+        Kind::kUnreachable,
+        {Code::kUnavailable, "cannot connect to " + remote_ + ": " + error.message() + next_step}};
   }
   if (error == asio::error::eof) {
     return {Kind::kEnded, {Code::kUnavailable, remote_ + " closed the connection; try again"}};

@@ -1,3 +1,5 @@
+#include <stdexcept>
+#include <string>
 #include <utility>
 
 #include "net/event_loop.h"
@@ -39,7 +41,13 @@ Result<std::unique_ptr<Host>> MakeNetHost(const ClientOptions& options) {
     return Status(Code::kInvalidArgument,
                   "a token goes with TLS alone, for whoever sees it can use it (set `tls`)");
   }
-  return std::unique_ptr<Host>(std::make_unique<NetHost>(std::move(credentials)));
+  try {
+    return std::unique_ptr<Host>(std::make_unique<NetHost>(std::move(credentials)));
+  } catch (const std::runtime_error& refused) {  // Asio's system_error, or that of std::thread.
+    return Status(Code::kIoError, std::string("the client cannot start its thread: ") +
+                                      refused.what() +
+                                      " (share one client, or raise the limits: ulimit -n -u)");
+  }
 }
 
 }  // namespace ringfort::sdk

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -35,6 +36,21 @@ class ClientTest : public testing::Test {
   OneNode node_;
   std::optional<Client> client_;
 };
+
+// Each limit lets another of the client's descriptors be the first that it cannot have.
+TEST(Connect, SaysSoWhereDescriptorsRunOut) {
+  rlimit before{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
+  const int lowest_free = ::dup(STDERR_FILENO);
+  ::close(lowest_free);
+  for (int free = 0; free < 4; ++free) {
+    const rlimit few{static_cast<rlim_t>(lowest_free + free), before.rlim_max};
+    ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &few), 0);
+    const Status status = Client::Connect({.seeds = {"127.0.0.1:1"}, .timeout = 1s}).status();
+    ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
+    EXPECT_THAT(status.message(), HasSubstr("Too many open files")) << free << " were free";
+  }
+}
 
 TEST_F(ClientTest, TheWholeDataApi) {
   const Result<Version> put = client_->Put({"k", "s"}, "v");
