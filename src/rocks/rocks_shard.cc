@@ -44,8 +44,8 @@ constexpr std::uint32_t kFewEntries = 64;
 /// that is added has all of them sorted anew for the next read.
 constexpr std::int64_t kRangeBytes = std::int64_t{64} << 10;
 
-/// One less than where RocksDB slows writes down (level0_slowdown_writes_trigger).
-constexpr unsigned long kLevel0TablesMax = 19;
+/// Two flushes less than where RocksDB slows writes down (level0_slowdown_writes_trigger).
+constexpr unsigned long kLevel0TablesMax = 18;
 constexpr std::chrono::milliseconds kCompactionLookPause{50};
 constexpr std::chrono::microseconds kFlushLookPauseMin{100};
 constexpr std::chrono::microseconds kFlushLookPauseMax{2000};
@@ -150,10 +150,14 @@ Status RocksShard::MakeRoom(bool may_wait) {
     const Status begun = BeginFlush(may_wait);
     if (!begun.ok() && begun.code() != Code::kOverloaded) return begun;
   }
+  AwaitFlushesWhileThereIsRoom();
+  return {};
+}
+
+void RocksShard::AwaitFlushesWhileThereIsRoom() const {
   while (IsFlushing() && !place_.writes->IsWaiting() && place_.errors->health().ok()) {
     std::this_thread::sleep_for(kFlushLookPauseMax);
   }
-  return {};
 }
 
 bool RocksShard::DeleteFew(const Mutation& range, rocksdb::WriteBatch* batch) const {
@@ -456,17 +460,27 @@ Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush() {
   while (true) {
     if (Status flushed = Flush(); !flushed.ok()) return flushed;  // Most of it, without the lock.
     std::unique_lock lock(applying_);
-    if (Status last = WriteLast(/*may_wait=*/true); !last.ok()) return last;
-    // With so many tables at level 0, RocksDB would have the flush wait for a compaction.
-    std::string tables;
-    place_.db->GetProperty(place_.family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0",
-                           &tables);
-    if (std::strtoul(tables.c_str(), nullptr, 10) < kLevel0TablesMax) return lock;
-    // Damaged data are not compacted, and nothing waits for it.
-    if (place_.db->GetOptions(place_.family).disable_auto_compactions) return lock;
-    lock.unlock();
-    std::this_thread::sleep_for(kCompactionLookPause);
+    if (FlushWouldWaitForCompaction()) {
+      lock.unlock();
+      std::this_thread::sleep_for(kCompactionLookPause);
+      continue;
+    }
+    // The rest is not left to RocksDB, which would keep the lock for as long as the disk is full.
+    const Status begun = BeginFlush(/*may_wait=*/true);
+    if (begun.code() == Code::kOverloaded) continue;
+    if (!begun.ok()) return begun;
+    AwaitFlushesWhileThereIsRoom();
+    if (!IsFlushing()) return lock;
   }
+}
+
+bool RocksShard::FlushWouldWaitForCompaction() const {
+  std::string tables;
+  place_.db->GetProperty(place_.family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0",
+                         &tables);
+  // Damaged data are not compacted, and nothing waits for it.
+  return std::strtoul(tables.c_str(), nullptr, 10) >= kLevel0TablesMax &&
+         !place_.db->GetOptions(place_.family).disable_auto_compactions;
 }
 
 std::uint64_t RocksShard::size_bytes() const {

@@ -81,7 +81,8 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] std::uint64_t size_bytes() const override;
 
   /// Flushes, and keeps everything from being applied as long as the lock is held: whoever flushes
-  /// once more finds the marks behind all data. Not on a loop.
+  /// once more finds nothing to write. It waits for room on the disk without the lock. Not on a
+  /// loop.
   Result<std::unique_lock<std::mutex>> HoldForFlush();
 
   [[nodiscard]] rocksdb::ColumnFamilyHandle* family() const { return place_.family; }
@@ -150,6 +151,9 @@ class RocksShard final : public storage::ShardData,
   void FlushSoon(std::unique_lock<std::mutex> applying);
 
   [[nodiscard]] bool IsFlushing() const;
+  void AwaitFlushesWhileThereIsRoom() const;
+  /// Of one that RocksDB makes for an export, behind one of ours.
+  [[nodiscard]] bool FlushWouldWaitForCompaction() const;
 
   const ShardPlace place_;
   mutable RowCache rows_;

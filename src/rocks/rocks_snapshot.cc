@@ -19,7 +19,7 @@ namespace {
 
 /// Makes `dir` and links the tables into it.
 Result<TableMetadata> LinkTables(rocksdb::DB* db, RocksShard* shard, const std::string& dir) {
-  // RocksDB flushes once more, for what came meanwhile.
+  // RocksDB flushes before it exports, and must find nothing to write.
   const auto held = shard->HoldForFlush();
   if (!held.ok()) return held.status();
   rocksdb::ColumnFamilyHandle* const family = shard->family();

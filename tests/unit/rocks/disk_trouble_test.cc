@@ -1,4 +1,4 @@
-// A store on a disk that is slow to sync, or has no room for another file.
+// A store on a disk that is slow to sync, fails reads, or has no room for another file.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -6,9 +6,11 @@
 #include <cstdlib>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -30,12 +32,16 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
   std::atomic<int> manifest_syncs{0};
   /// Each new table counts it down. The one that finds 1 cannot be made.
   std::atomic<int> tables_until_failure{0};
+  /// No table can be made.
+  std::atomic<bool> full{false};
+  /// So many of the next reads of tables fail.
+  std::atomic<int> failing_reads{0};
 
   [[nodiscard]] const char* Name() const override { return "TroubledDisk"; }
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* context) override {
-    if (path.ends_with(".sst") && tables_until_failure-- == 1) {
+    if (path.ends_with(".sst") && (tables_until_failure-- == 1 || full)) {
       return rocksdb::IOStatus::NoSpace("no inode is free");
     }
     rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, context);
@@ -44,8 +50,31 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
     }
     return status;
   }
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
+                                        const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* context) override {
+    rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, context);
+    if (status.ok()) *file = std::make_unique<Table>(std::move(*file), this);
+    return status;
+  }
 
  private:
+  class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+   public:
+    Table(std::unique_ptr<rocksdb::FSRandomAccessFile> file, TroubledDisk* disk)
+        : FSRandomAccessFileOwnerWrapper(std::move(file)), disk_(disk) {}
+    rocksdb::IOStatus Read(std::uint64_t offset, std::size_t bytes,
+                           const rocksdb::IOOptions& options, rocksdb::Slice* result, char* scratch,
+                           rocksdb::IODebugContext* context) const override {
+      if (disk_->failing_reads-- > 0) return rocksdb::IOStatus::IOError("the disk does not answer");
+      return target()->Read(offset, bytes, options, result, scratch, context);
+    }
+
+   private:
+    TroubledDisk* const disk_;
+  };
+
   class Manifest final : public rocksdb::FSWritableFileOwnerWrapper {
    public:
     Manifest(std::unique_ptr<rocksdb::FSWritableFile> file, TroubledDisk* disk)
@@ -157,6 +186,30 @@ TEST_F(DiskTrouble, ATableThatCannotBeMadeWaitsForRoom) {
   EXPECT_TRUE(served_->Flush().ok());
   EXPECT_EQ(served_->flushed_applied().value(), At(1));
   EXPECT_EQ(lines, 1);
+}
+
+// Else every linearizable read of the shard would wait for room, too (decision 0006).
+TEST_F(DiskTrouble, EntriesAreAppliedWhileAnExportWaitsForRoom) {
+  std::atomic<bool> waits{false};
+  Open({.on_failed = [](const Status&) { std::abort(); },
+        .on_closed_while_full = [] { std::abort(); },
+        .on_waiting = [&waits](const std::string&) { waits = true; }});
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  std::unique_lock slow_disk(disk_->manifest);
+  const int syncs = disk_->manifest_syncs;
+  auto exported = std::async(std::launch::async, [this] { return store_->Export(kServed); });
+  EXPECT_TRUE(Await([&] { return disk_->manifest_syncs > syncs; }, kPatience));
+  // It comes too late for the export's first flush, and the second finds no room.
+  EXPECT_TRUE(served_->Apply({Large()}, At(2), true).ok());
+  disk_->full = true;
+  slow_disk.unlock();
+  EXPECT_TRUE(Await([&] { return waits.load(); }, kPatience));
+  auto applied =
+      std::async(std::launch::async, [this] { return served_->Apply({Large()}, At(3), true); });
+  EXPECT_EQ(applied.wait_for(kPatience), std::future_status::ready);
+  disk_->full = false;
+  EXPECT_TRUE(applied.get().ok());
+  EXPECT_EQ(exported.get().value()->applied(), At(3));
 }
 
 }  // namespace
