@@ -212,20 +212,26 @@ void Replica::OnAppliedEntries(const std::vector<AppliedEntry>& applied) {
       cursor != nullptr && !members.voters.empty() && !stopped_) {
     checksummer_ =
         std::make_shared<ShardChecksummer>(last, shard_time_, members, data_, std::move(cursor));
-    ContinueSum();
+    ContinueSum(generation_);
   }
   raft_.OnApplied(last);
 }
 
-void Replica::ContinueSum() {
+void Replica::ContinueSum(storage::Generation summed) {
   InPool([checksummer = checksummer_] { checksummer->Step(); },
-         [this, self = shared_from_this(), checksummer = checksummer_] {
+         [this, self = shared_from_this(), checksummer = checksummer_, summed] {
            if (checksummer != checksummer_)
              return;  // A newer one has begun, or the replica has ended.
-           if (!checksummer->done()) return ContinueSum();
-           sum_ = checksummer->sum();
-           if (!sum_->error.empty()) OnDamaged(Status(Code::kCorruption, sum_->error));
+           if (!checksummer->done()) return ContinueSum(summed);
            checksummer_.reset();
+           const ShardSum& sum = checksummer->sum();
+           // Who reads the status takes a sum with an error for damage of the present data.
+           const bool is_damaged = checksummer->found_damage() && summed == generation_;
+           if (!sum.error.empty() && !is_damaged) {
+             return host_->Say(*this, "no sum for a verify, run it again: " + sum.error);
+           }
+           sum_ = sum;
+           if (is_damaged) OnDamaged(Status(Code::kCorruption, sum.error));
          });
 }
 

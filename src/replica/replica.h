@@ -343,7 +343,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, LogIndex last);
   void OnUnapplied(const Status& status);
   void OnAppliedEntries(const std::vector<AppliedEntry>& applied);
-  void ContinueSum();
+  void ContinueSum(storage::Generation summed);
 
   const ReplicaOptions options_;
   const ShardId shard_;

@@ -33,7 +33,10 @@ void ShardChecksummer::Step() {
         if (key.front() == static_cast<char>(storage::KeySpace::kData)) ++sum_.entries;
       });
   if (more.ok() && *more) return;
-  if (!more.ok()) sum_.error = more.status().message();
+  if (!more.ok()) {
+    sum_.error = more.status().message();
+    found_damage_ = more.status().code() != Code::kUnavailable;
+  }
   cursor_.reset();
 }
 

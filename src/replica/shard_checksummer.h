@@ -41,9 +41,12 @@ class ShardChecksummer {
   [[nodiscard]] bool done() const { return cursor_ == nullptr; }
   /// Whole once it is done.
   [[nodiscard]] const ShardSum& sum() const { return sum_; }
+  /// The sum's error is one of the data, and does not pass [member.damage-believed].
+  [[nodiscard]] bool found_damage() const { return found_damage_; }
 
  private:
   ShardSum sum_;
+  bool found_damage_ = false;
   /// What has expired by then is not summed up: some replicas have dropped it already.
   const ShardTime time_;
   /// Before the cursor, so that it ends after it.

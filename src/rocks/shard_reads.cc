@@ -72,8 +72,13 @@ class RocksCursor final : public storage::Cursor {
       if (iterator_->Valid()) return true;
       status = iterator_->Check();
     } while (!status.ok() && ReadAgain());
-    if (!status.ok()) return ReadStatus(status, "read all of " + name_);
-    return false;
+    if (status.ok()) return false;
+    const Status error = ReadStatus(status, "read all of " + name_);
+    // The first failure has passed, and nothing says that this one will not.
+    if (error.code() == Code::kIoError && last_ != failed_behind_) {
+      return Status(Code::kUnavailable, error.message());
+    }
+    return error;
   }
 
  private:
@@ -82,6 +87,7 @@ class RocksCursor final : public storage::Cursor {
   bool ReadAgain() {
     if (again_ == nullptr) return false;
     iterator_ = std::move(again_);
+    failed_behind_ = last_;
     if (last_.empty()) {
       iterator_->SeekToFirst();
     } else {
@@ -97,6 +103,8 @@ class RocksCursor final : public storage::Cursor {
   /// ends, it compacts what nobody else asked for, damaged tables among it.)
   std::unique_ptr<CheckedIterator> again_;
   std::string last_;
+  /// What last_ was at the first failure.
+  std::string failed_behind_;
 };
 
 }  // namespace

@@ -96,7 +96,9 @@ class Cursor {
 
   using Visit = std::function<void(std::string_view key, std::string_view value)>;
   /// Visits the next entries: about `bytes_max` bytes of them, at least one. False: all were
-  /// visited, and read whole. An error is final; kCorruption when the files are damaged.
+  /// visited, and read whole. An error is final. kCorruption: the files are damaged. kIoError:
+  /// the same read failed twice. kUnavailable: reads failed once each, and a new cursor may
+  /// succeed.
   [[nodiscard]] virtual Result<bool> Next(std::size_t bytes_max, const Visit& visit) = 0;
 };
 

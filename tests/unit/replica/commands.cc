@@ -80,6 +80,12 @@ proto::Write WriteOf(WriteId id, const std::vector<proto::Operation>& operations
   return write;
 }
 
+proto::Command Verify() {
+  proto::Command command;
+  command.mutable_verify();
+  return command;
+}
+
 proto::Command OpenSession(std::uint64_t at_us) {
   proto::Command command;
   command.set_session_time_us(at_us);

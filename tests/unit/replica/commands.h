@@ -43,6 +43,7 @@ struct WriteId {
 proto::Write WriteOf(WriteId id, const std::vector<proto::Operation>& operations);
 
 // Commands, as a primary makes them of requests; `at_us` is the session time that it stamps.
+proto::Command Verify();
 proto::Command OpenSession(std::uint64_t at_us = 0);
 proto::Command KeepSession(std::uint64_t session, std::uint64_t first_unanswered,
                            std::uint64_t at_us = 0);

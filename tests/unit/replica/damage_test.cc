@@ -304,6 +304,22 @@ TEST_F(RepairedFollower, KeepsEveryEntryAboveTheSnapshotAndItsCommit) {
   EXPECT_TRUE(follower_.repair_slots.Take() != nullptr) << "the next copy has its turn";
 }
 
+TEST_F(RepairedFollower, WhatASumFindsInReplacedDataIsNoDamageOfTheNew) {
+  follower_.DamageData();
+  Append(3, {EntryOf(LogIndex(4), Verify())});
+  follower_.Pass(40ms);
+  ASSERT_TRUE(follower_.RunPool());  // It is applied, and the sum begins.
+  const env::Task sum = follower_.TakeFromPool();
+  SendSnapshot(9);
+  follower_.Settle();
+  ASSERT_EQ(Applied(), LogIndex(9));
+  sum();
+  PassAndSettle();
+  EXPECT_EQ(follower_.damages, 0);
+  EXPECT_EQ(Value("k"), "9");
+  EXPECT_THAT(follower_.said, testing::Contains(HasSubstr("no sum for a verify")));
+}
+
 // A snapshot was on its way when its turn went to another copy: its primary sends no more, and the
 // replica, which still had it in hand, never asked again (simulator, seed 184).
 TEST_F(RepairedFollower, AsksAgainThoughASnapshotWasBegunBeforeItsTurn) {

@@ -72,11 +72,19 @@ bool LoneReplica::Sync() {
 
 bool LoneReplica::RunPool() {
   if (pool_.empty()) return false;
-  const auto [work, then] = std::move(pool_.front());
-  pool_.pop_front();
-  work();
-  then();
+  TakeFromPool()();
   return true;
+}
+
+env::Task LoneReplica::TakeFromPool() {
+  RF_CHECK(!pool_.empty());
+  env::Task task = [first = std::move(pool_.front())] {
+    const auto& [work, then] = first;
+    work();
+    then();
+  };
+  pool_.pop_front();
+  return task;
 }
 
 void LoneReplica::RunExport() {

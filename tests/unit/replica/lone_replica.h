@@ -64,6 +64,8 @@ class LoneReplica final : public Host {
   bool Sync();
   /// One piece of work in the pool is done. False: there is none.
   bool RunPool();
+  /// The task that RunPool would run, for the caller to run later. There is one.
+  env::Task TakeFromPool();
   /// The oldest of the exports that are held is done.
   void RunExport();
   void RunReadyPasses();

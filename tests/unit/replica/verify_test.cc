@@ -9,12 +9,6 @@
 namespace ringfort::replica {
 namespace {
 
-proto::Command Verify() {
-  proto::Command command;
-  command.mutable_verify();
-  return command;
-}
-
 proto::Request VerifyRequest() {
   proto::Request request;
   request.mutable_verify_shard();
@@ -64,23 +58,36 @@ TEST(MachineAtAVerify, StopsThereAndShowsTheDataOfThatIndex) {
 /// Fails in the midst of the data.
 class BrokenCursor final : public storage::Cursor {
  public:
+  explicit BrokenCursor(Code code) : code_(code) {}
   Result<bool> Next(std::size_t /*bytes_max*/, const Visit& visit) override {
     visit(storage::EncodeDataKey("k", ""), "v");
     if (++calls_ < 3) return true;
-    return Status(Code::kCorruption, "block 7 is damaged");
+    return Status(code_, "block 7 is damaged");
   }
 
  private:
+  const Code code_;
   int calls_ = 0;
 };
 
 TEST(ShardChecksummer, SaysWhyThereIsNoSumWhenTheDataEndInAnError) {
-  ShardChecksummer checksummer(LogIndex(5), {}, {}, nullptr, std::make_unique<BrokenCursor>());
+  ShardChecksummer checksummer(LogIndex(5), {}, {}, nullptr,
+                               std::make_unique<BrokenCursor>(Code::kCorruption));
   int steps = 0;
   for (; !checksummer.done(); ++steps) checksummer.Step();
   EXPECT_EQ(steps, 3);
   EXPECT_EQ(checksummer.sum().error, "block 7 is damaged");
   EXPECT_EQ(checksummer.sum().index, LogIndex(5));
+}
+
+// [member.damage-believed]
+TEST(ShardChecksummer, FindsNoDamageWhereNoReadFailedTwice) {
+  for (const Code code : {Code::kCorruption, Code::kIoError, Code::kUnavailable}) {
+    ShardChecksummer checksummer(LogIndex(5), {}, {}, nullptr,
+                                 std::make_unique<BrokenCursor>(code));
+    while (!checksummer.done()) checksummer.Step();
+    EXPECT_EQ(checksummer.found_damage(), code != Code::kUnavailable);
+  }
 }
 
 /// A primary on node 1 of three that has a session.

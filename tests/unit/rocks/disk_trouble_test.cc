@@ -212,5 +212,25 @@ TEST_F(DiskTrouble, EntriesAreAppliedWhileAnExportWaitsForRoom) {
   EXPECT_EQ(exported.get().value()->applied(), At(3));
 }
 
+// [member.damage-believed]
+TEST_F(DiskTrouble, ACursorTellsAReadThatFailsTwiceFromTwoThatFailOnce) {
+  Open();
+  for (int i = 100; i < 140; ++i) {  // Each has a block of its own.
+    const storage::Mutation put{.key = "key" + std::to_string(i), .value = std::string(9000, 'v')};
+    ASSERT_TRUE(served_->Apply({put}, At(1), true).ok());
+  }
+  ASSERT_TRUE(served_->Flush().ok());
+  // Behind each of these keys, so many reads fail.
+  const auto walk = [this](const std::map<std::string_view, int>& failures) {
+    const auto visit = [&](std::string_view key, std::string_view /*value*/) {
+      if (failures.contains(key)) disk_->failing_reads = failures.at(key);
+    };
+    return served_->OpenCursor()->Next(SIZE_MAX, visit).status().code();
+  };
+  EXPECT_EQ(walk({{"key110", 1}}), Code::kOk);
+  EXPECT_EQ(walk({{"key110", 2}}), Code::kIoError);
+  EXPECT_EQ(walk({{"key110", 1}, {"key130", 1}}), Code::kUnavailable);
+}
+
 }  // namespace
 }  // namespace ringfort::rocks
