@@ -16,6 +16,7 @@ namespace {
 namespace beast = boost::beast;
 namespace http = boost::beast::http;
 
+/// No more: Beast throws at a trailer's field of 64 KiB.
 constexpr std::size_t kAnswerBytesMax = std::size_t{64} << 10;
 
 struct Post {

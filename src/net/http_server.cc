@@ -26,6 +26,9 @@ namespace http = boost::beast::http;
 using TlsStream = asio::ssl::stream<beast::tcp_stream>;
 
 constexpr std::uint32_t kHeaderBytesMax = 8 << 10;
+/// A body passes through it in pieces. It is the only bound of a chunked body's trailer, and Beast
+/// throws at a field of 64 KiB.
+constexpr std::size_t kBufferBytesMax = std::size_t{2} * kHeaderBytesMax;
 /// When the machine has no descriptor left.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(20);
 /// Until a connection that was closed is gone.
@@ -253,7 +256,7 @@ class HttpServer::Greeting final : public Guest, public std::enable_shared_from_
   HttpServer* const server_;
   const std::uint64_t address_;
   beast::tcp_stream stream_;
-  beast::flat_buffer buffer_{kHeaderBytesMax + kBodyBytesMax};
+  beast::flat_buffer buffer_{kBufferBytesMax};
 };
 
 Result<std::unique_ptr<HttpServer>> HttpServer::Open(const std::string& address, Handler handler,
@@ -321,7 +324,7 @@ asio::awaitable<void> HttpServer::AcceptAll(Tcp::acceptor* acceptor) {
       co_await pause.async_wait(kAwait);
     } else {
       AddGuest<Session<beast::tcp_stream>>(address, beast::tcp_stream(std::move(socket)),
-                                           beast::flat_buffer(kHeaderBytesMax + kBodyBytesMax))
+                                           beast::flat_buffer(kBufferBytesMax))
           ->Begin();
     }
   }

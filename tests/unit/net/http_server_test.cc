@@ -82,6 +82,16 @@ TEST_F(HttpServerTest, RefusesTheRest) {
                   .starts_with("HTTP/1.1 400 "));
 }
 
+// Beast's limit for the header does not hold for trailers, and it throws at a field of 64 KiB.
+TEST_F(HttpServerTest, RefusesALongTrailerAndTakesTheLongestChunk) {
+  const std::string head =
+      "POST /a HTTP/1.1\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n";
+  EXPECT_TRUE(
+      Ask(head + "0\r\nA: " + std::string(66'000, 'a') + "\r\n\r\n").starts_with("HTTP/1.1 400 "));
+  const std::string body(HttpServer::kBodyBytesMax, 'b');
+  EXPECT_TRUE(Says(Ask(head + "10000\r\n" + body + "\r\n0\r\n\r\n"), "200", "/a||" + body + "\n"));
+}
+
 TEST_F(HttpServerTest, TakesWhatIsPosted) {
   EXPECT_TRUE(Says(Ask("POST /a HTTP/1.1\r\nConnection: close\r\nContent-Length: 5\r\n\r\norder"),
                    "200", "/a||order\n"));
