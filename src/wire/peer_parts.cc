@@ -16,8 +16,9 @@ using google::protobuf::io::CodedInputStream;
 /// A tag and an empty length.
 constexpr std::size_t kPeerPartBytesMin = 2;
 
-/// A field that is a message, and those in it that are. Where a message is not named here, it has
-/// none that repeats: whoever adds one to peer.proto adds it here, or it is not counted.
+/// A field that is a message or a list of texts, and those in it that are. Where a message is not
+/// named here, it has none that repeats: whoever adds one to peer.proto adds it here, or it is not
+/// counted.
 struct Part {
   std::uint32_t field;
   std::span<const Part> parts = {};
@@ -32,9 +33,9 @@ constexpr Part kRaftBatch[] = {{1, kRaftMessage}};
 // Heartbeat: leads. HeartbeatAck: named.
 constexpr Part kHeartbeat[] = {{5}};
 constexpr Part kHeartbeatAck[] = {{4}};
-// RecordShard: members. BootstrapRecord: nodes, shards, meta.
+// RecordShard: members. BootstrapRecord: nodes, shards, meta, operators.
 constexpr Part kRecordShard[] = {{1}};
-constexpr Part kRecord[] = {{3}, {4, kRecordShard}, {8, kRecordShard}};
+constexpr Part kRecord[] = {{3}, {4, kRecordShard}, {8, kRecordShard}, {10}};
 // SnapshotBegin: members, files.
 constexpr Part kBegin[] = {{3, kMembers}, {4}};
 constexpr Part kSnapshot[] = {{10, kBegin}};
@@ -46,8 +47,11 @@ constexpr Part kChange[] = {{2}};
 constexpr Part kOrder[] = {{4, kChange}};
 // MapQuestion: moved.
 constexpr Part kMapQuestion[] = {{3}};
-// MapAnswer: a ClusterMap, as bytes, with its nodes and shards.
-constexpr Part kMap[] = {{4}, {5}};
+// Grantee: grants. Access: grantees.
+constexpr Part kGrantee[] = {{2}};
+constexpr Part kAccess[] = {{1, kGrantee}};
+// MapAnswer: a ClusterMap, as bytes, with its nodes, shards and access.
+constexpr Part kMap[] = {{4}, {5}, {10, kAccess}};
 constexpr Part kMapAnswer[] = {{1, kMap}};
 // EpochMessage: an answer with a copy with its members.
 constexpr Part kCopy[] = {{8, kMembers}};
@@ -82,7 +86,7 @@ bool Count(CodedInputStream* in, std::span<const Part> parts, std::size_t* left)
     if (!Count(in, part->parts, left)) return false;
     in->PopLimit(outer);
   }
-  return true;
+  return in->ConsumedEntireMessage();  // A tag of zero is no end.
 }
 
 }  // namespace

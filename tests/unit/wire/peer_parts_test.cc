@@ -68,12 +68,28 @@ TEST(PeerParts, MillionsOfThemDoNotWhereverTheyAre) {
   for (int i = 0; i < kMany; ++i) map.add_shards();
   message.mutable_map_answer()->set_map(map.SerializeAsString());
   EXPECT_FALSE(is_small());
+  map.Clear();
+  proto::Grantee* grantee = map.mutable_access()->add_grantees();
+  for (int i = 0; i < kMany; ++i) grantee->add_grants();
+  message.mutable_map_answer()->set_map(map.SerializeAsString());
+  EXPECT_FALSE(is_small());
+  for (int i = 0; i < kMany; ++i) message.mutable_bootstrap_record()->add_operators();
+  EXPECT_FALSE(is_small());
 }
 
 TEST(PeerParts, WhatIsNoMessageEnds) {
   for (const char fill : {'\x0a', '\xff', '\x00', '\x0b'}) {
     static_cast<void>(IsPeerMessageSmall(std::string(5'000'000, fill)));
   }
+}
+
+// To protobuf a map is only bytes: it reads on behind one whose tags are zeros.
+TEST(PeerParts, AreNotHiddenBehindTagsOfZero) {
+  proto::PeerMessage zeros;
+  zeros.mutable_map_answer()->set_map(std::string(3, '\0'));
+  proto::PeerMessage report;
+  for (int i = 0; i < kMany; ++i) report.mutable_node_report()->add_led();
+  EXPECT_FALSE(IsPeerMessageSmall(zeros.SerializeAsString() + report.SerializeAsString()));
 }
 
 // To protozero a length of 2^32 is one of 0, and it reads on.
