@@ -217,9 +217,11 @@ void MapLink::NotePlace(const env::PeerIdentity& from, const std::string& addres
   if (node->incarnation != from.incarnation) return;
   if (peers_->HasMet(from) && address == node->address) {
     owner_->OnAddress(from, address);
-  } else if (peers_->HasMet(from) && owner_->LeadsMetaGroup()) {
+  } else if (peers_->HasMet(from) && owner_->LeadsMetaGroup() &&
+             identifying_.insert(from.node).second) {
     services_->transport->Identify(
         address, [this, from, address](const Result<env::PeerIdentity>& who) {
+          identifying_.erase(from.node);
           const bool is_there =
               who.ok() && who->node == from.node && who->incarnation == from.incarnation;
           if (is_there && !stopped_) owner_->OnAddress(from, address);

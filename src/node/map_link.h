@@ -136,6 +136,9 @@ class MapLink {
   MonotonicTime asked_all_at_ = kNever;
   /// Who has sent a map of a level that this node does not know.
   std::set<NodeId> too_new_by_;
+  /// Whose new address is being dialed: one descriptor for each node, however often it asks. It
+  /// tells its place again until the map has it.
+  std::set<NodeId> identifying_;
   MonotonicTime meta_heard_at_ = kNever;
 };
 

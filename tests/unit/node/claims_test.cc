@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "base/ids.h"
 #include "tests/unit/node/lone_node.h"
@@ -26,13 +28,13 @@ class ClaimsTest : public LoneNodeTest {
     ADD_FAILURE() << "nothing counts what is refused";
     return 0;
   }
-  /// Node 2 votes for this node's replica of shard 0, and has all of its log.
-  void LeadShard0() {
+  /// Node 2 votes for this node's replica of the shard, and has all of its log.
+  void Lead(int shard) {
     for (int i = 0; i < 100; ++i) {
       for (const proto::RaftMessage& sent : SentIn(20ms)) {
-        if (sent.shard() != 0) continue;
+        if (std::cmp_not_equal(sent.shard(), shard)) continue;
         proto::PeerMessage batch;
-        proto::RaftMessage* answer = FromNode2(0, sent.term(), &batch);
+        proto::RaftMessage* answer = FromNode2(shard, sent.term(), &batch);
         if (sent.to() != answer->from()) continue;
         if (sent.has_vote_request()) {
           answer->mutable_vote_reply()->set_granted(true);
@@ -50,8 +52,9 @@ class ClaimsTest : public LoneNodeTest {
       }
       const proto::NodeStatus status = OwnStatus();
       for (const proto::ReplicaStatus& replica : status.replicas()) {
-        if (replica.shard() == 0 && replica.serving()) return;
+        if (std::cmp_equal(replica.shard(), shard) && replica.serving()) return;
       }
+      if (shard == MetaShard() && status.meta_replica().serving()) return;
     }
     FAIL() << "it does not lead";
   }
@@ -180,7 +183,7 @@ TEST_F(ClaimsTest, ABatchOfMillionsIsNotLookedInto) {
 // Anybody else would have shards moved, and copies taken away.
 TEST_F(ClaimsTest, OnlyWhoLeadsTheMetaGroupGivesOrders) {
   Start();
-  LeadShard0();
+  Lead(0);
   proto::PeerMessage heartbeat;
   heartbeat.mutable_meta_heartbeat()->set_term(5);
   Hear(heartbeat);
@@ -197,10 +200,27 @@ TEST_F(ClaimsTest, OnlyWhoLeadsTheMetaGroupGivesOrders) {
   EXPECT_TRUE(hands_over(2, 5));
 }
 
+// Each dial holds a descriptor for seconds.
+TEST_F(ClaimsTest, WhereANodeSaysToBeIsDialedOnceAtATime) {
+  Start();
+  Lead(MetaShard());
+  const auto say = [this](int port) {
+    proto::PeerMessage question;
+    question.mutable_map_question()->set_address("elsewhere:" + std::to_string(port));
+    Hear(question);
+  };
+  auto& dials = process_->transport.held_identifications.emplace();
+  for (int port = 1; port <= 100; ++port) say(port);
+  ASSERT_EQ(dials.size(), 1U);
+  dials.front()(Status(Code::kUnavailable, "nobody is there"));
+  say(101);
+  EXPECT_EQ(dials.size(), 2U);
+}
+
 // A follower names its own term where it does not follow, and the primary steps down to that.
 TEST_F(ClaimsTest, ATermThatAnAcknowledgementNamesStepsByABound) {
   Start();
-  LeadShard0();
+  Lead(0);
   const Term before = log_->SyncedHardState(ShardId(0))->term;
   process_->transport.sent.clear();
   process_->loop.Pass(50ms);

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -119,6 +120,7 @@ class NotingTransport final : public env::Transport {
   void Redial(NodeId to, env::Lane lane) override { redialed.emplace_back(to, lane); }
   void Identify(const std::string& /*address*/,
                 std::function<void(Result<env::PeerIdentity>)> then) override {
+    if (held_identifications) return held_identifications->push_back(std::move(then));
     then(Status(Code::kUnavailable, "nobody is there"));
   }
   /// The messages of one kind since the last call; the others are forgotten.
@@ -134,6 +136,8 @@ class NotingTransport final : public env::Transport {
   /// The connections that carry the bulk lanes; of nodes that are not here, any.
   std::map<NodeId, env::DialNumber> links;
   std::vector<std::pair<NodeId, env::Lane>> redialed;
+  /// Once there is this list, Identify leaves its answers to the test.
+  std::optional<std::vector<std::function<void(Result<env::PeerIdentity>)>>> held_identifications;
 };
 
 /// A log without a disk: what it is asked is noted, how it does is set.

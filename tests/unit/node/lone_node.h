@@ -138,12 +138,15 @@ class LoneNodeTest : public testing::Test {
     proto::RaftMessage* message = batch->mutable_raft()->add_messages();
     message->set_shard(static_cast<std::uint32_t>(shard));
     message->set_term(term);
-    for (const proto::Member& member : identity_.stored.record().shards(shard).members()) {
+    const proto::BootstrapRecord& record = identity_.stored.record();
+    const proto::RecordShard& group = shard == MetaShard() ? record.meta() : record.shards(shard);
+    for (const proto::Member& member : group.members()) {
       if (member.node() == 1) message->set_to(member.replica());
       if (member.node() == 2) message->set_from(member.replica());
     }
     return message;
   }
+  [[nodiscard]] int MetaShard() const { return identity_.stored.record().shards_size(); }
   [[nodiscard]] env::PeerIdentity Knowing(std::uint32_t node) const {
     env::PeerIdentity peer = Peer(node);
     peer.knows = peers_know_;
