@@ -1,6 +1,5 @@
 #include "net/http_post.h"
 
-#include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 #include <memory>
@@ -9,6 +8,7 @@
 
 #include "net/asio.h"
 #include "net/dialer.h"
+#include "net/http_buffer.h"
 
 namespace ringfort::net {
 namespace {
@@ -16,7 +16,7 @@ namespace {
 namespace beast = boost::beast;
 namespace http = boost::beast::http;
 
-/// No more: Beast throws at a trailer's field of 64 KiB.
+/// With its header. No more: see ShrinkingBuffer.
 constexpr std::size_t kAnswerBytesMax = std::size_t{64} << 10;
 
 struct Post {
@@ -44,7 +44,7 @@ asio::awaitable<void> Run(EventLoop* loop, std::shared_ptr<Post> post) {
     failed(write_error.message());
     co_return;
   }
-  beast::flat_buffer buffer(kAnswerBytesMax);
+  ShrinkingBuffer buffer(kAnswerBytesMax);
   const auto [read_error, read] = co_await http::async_read(stream, buffer, post->answer, kAwait);
   if (read_error) {
     failed(read_error.message());

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <boost/asio/ssl/stream.hpp>
 #include <boost/beast/core/detect_ssl.hpp>
-#include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 #include <future>
@@ -15,6 +14,7 @@
 
 #include "net/address.h"
 #include "net/clocks.h"
+#include "net/http_buffer.h"
 #include "net/listen.h"
 
 namespace ringfort::net {
@@ -26,8 +26,8 @@ namespace http = boost::beast::http;
 using TlsStream = asio::ssl::stream<beast::tcp_stream>;
 
 constexpr std::uint32_t kHeaderBytesMax = 8 << 10;
-/// A body passes through it in pieces. It is the only bound of a chunked body's trailer, and Beast
-/// throws at a field of 64 KiB.
+/// Holds all of a header, or of a trailer; a body passes through in pieces. Far below 64 KiB (see
+/// ShrinkingBuffer).
 constexpr std::size_t kBufferBytesMax = std::size_t{2} * kHeaderBytesMax;
 /// When the machine has no descriptor left.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(20);
@@ -88,7 +88,7 @@ class HttpServer::Session final : public Guest,
                                   public std::enable_shared_from_this<Session<Stream>> {
  public:
   /// `buffer` holds what was read already.
-  Session(HttpServer* server, Stream stream, beast::flat_buffer buffer)
+  Session(HttpServer* server, Stream stream, ShrinkingBuffer buffer)
       : server_(server), stream_(std::move(stream)), buffer_(std::move(buffer)) {}
 
   void Drop() override { beast::get_lowest_layer(stream_).close(); }
@@ -98,7 +98,7 @@ class HttpServer::Session final : public Guest,
       SetDeadline();
       stream_.async_handshake(TlsStream::server, buffer_.data(),
                               [self = this->shared_from_this()](ErrorCode error, std::size_t used) {
-                                self->buffer_.consume(used);
+                                self->buffer_.reusable().consume(used);
                                 if (!error) self->OnSecure();
                               });
     } else {
@@ -136,7 +136,16 @@ class HttpServer::Session final : public Guest,
     parser_->header_limit(kHeaderBytesMax);
     parser_->body_limit(kBodyBytesMax);
     SetDeadline();
-    http::async_read(stream_, buffer_, *parser_,
+    http::async_read_header(
+        stream_, buffer_, *parser_,
+        [self = this->shared_from_this()](ErrorCode error, std::size_t /*bytes*/) {
+          error ? self->OnRead(error) : self->ReadBody();
+        });
+  }
+
+  void ReadBody() {
+    buffer_.max_size(kBufferBytesMax);
+    http::async_read(stream_, buffer_.reusable(), *parser_,
                      [self = this->shared_from_this()](ErrorCode error, std::size_t /*bytes*/) {
                        self->OnRead(error);
                      });
@@ -211,7 +220,7 @@ class HttpServer::Session final : public Guest,
 
   HttpServer* const server_;
   Stream stream_;
-  beast::flat_buffer buffer_;
+  ShrinkingBuffer buffer_;
   std::optional<auth::Identity> shown_;
   std::shared_ptr<const tls::Credentials> taken_by_;
   std::optional<http::request_parser<http::string_body>> parser_;
@@ -256,7 +265,7 @@ class HttpServer::Greeting final : public Guest, public std::enable_shared_from_
   HttpServer* const server_;
   const std::uint64_t address_;
   beast::tcp_stream stream_;
-  beast::flat_buffer buffer_{kBufferBytesMax};
+  ShrinkingBuffer buffer_{kBufferBytesMax};
 };
 
 Result<std::unique_ptr<HttpServer>> HttpServer::Open(const std::string& address, Handler handler,
@@ -324,7 +333,7 @@ asio::awaitable<void> HttpServer::AcceptAll(Tcp::acceptor* acceptor) {
       co_await pause.async_wait(kAwait);
     } else {
       AddGuest<Session<beast::tcp_stream>>(address, beast::tcp_stream(std::move(socket)),
-                                           beast::flat_buffer(kBufferBytesMax))
+                                           ShrinkingBuffer(kBufferBytesMax))
           ->Begin();
     }
   }

@@ -92,6 +92,16 @@ TEST_F(HttpServerTest, RefusesALongTrailerAndTakesTheLongestChunk) {
   EXPECT_TRUE(Says(Ask(head + "10000\r\n" + body + "\r\n0\r\n\r\n"), "200", "/a||" + body + "\n"));
 }
 
+// Beast's limit does not count the fields that it has taken, and it takes them where a read ends
+// just behind one.
+TEST_F(HttpServerTest, RefusesAHeaderOfTooManyFields) {
+  for (const std::string path : {"/", "/a", "/ab", "/abc"}) {
+    std::string request = "GET " + path + " HTTP/1.0\r\n";
+    for (int i = 0; i < 10'000; ++i) request += "a:\r\n";
+    EXPECT_TRUE(Ask(request + "\r\n").starts_with("HTTP/1.1 400 ")) << path;
+  }
+}
+
 TEST_F(HttpServerTest, TakesWhatIsPosted) {
   EXPECT_TRUE(Says(Ask("POST /a HTTP/1.1\r\nConnection: close\r\nContent-Length: 5\r\n\r\norder"),
                    "200", "/a||order\n"));
