@@ -11,6 +11,8 @@ namespace ringfort::ring {
 namespace {
 
 constexpr std::size_t kHostBytesMax = 253;  // RFC 1035, section 2.3.4, as text.
+/// With zeros before it. An address is stored as it was written.
+constexpr std::size_t kPortDigitsMax = 5;
 
 bool IsLetterOrDigit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -32,7 +34,8 @@ std::optional<std::string> WhyNoAddress(std::string_view address) {
 
   std::uint32_t number = 0;
   const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), number);
-  if (error != std::errc() || end != port.data() + port.size() || number < 1 || number > 65535) {
+  if (error != std::errc() || end != port.data() + port.size() || number < 1 || number > 65535 ||
+      port.size() > kPortDigitsMax) {
     return "has a port that is not 1 to 65535";
   }
   if (host.empty()) return "has no host";

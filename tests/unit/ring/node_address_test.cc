@@ -15,6 +15,12 @@ TEST(NodeAddressTest, WhatStandsForAllAddressesIsNotDialed) {
   }
 }
 
+// An address is stored in the map as it was written.
+TEST(NodeAddressTest, ZerosBeforeThePortDoNotMakeItLong) {
+  EXPECT_FALSE(WhyNoAddress("host:07101"));
+  EXPECT_TRUE(WhyNoAddress("host:" + std::string(1'000'000, '0') + "7101"));
+}
+
 TEST(NodeAddressTest, OthersAre) {
   for (const char* host : {"127.0.0.1", "10.0.0.0", "0.0.0.1", "[::1]", "[fe80::1%eth0]",
                            "[::ffff:10.0.0.1]", "zero", "0.example", "a-b_c.example", "db0"}) {
