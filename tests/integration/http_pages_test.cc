@@ -108,6 +108,9 @@ TEST_F(HttpPages, TellThePageWhatChangesAndTakeItsOrders) {
   })) << Get(1, "/status.json");
 
   EXPECT_NE(post("nonsense").find("this is no order"), std::string::npos);
+  const std::string deep = std::string(30'000, '[') + std::string(30'000, ']');
+  EXPECT_NE(post(R"({"a":)" + deep + R"(,"action":"pause"})").find("this is no order"),
+            std::string::npos);
   const std::string paused = post(R"({"action":"pause"})");
   EXPECT_TRUE(paused.starts_with("HTTP/1.1 200 ")) << paused;
   EXPECT_NE(Get(1, "/status.json").find("\"paused\":true"), std::string::npos);

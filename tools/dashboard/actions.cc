@@ -36,7 +36,11 @@ Result<std::string> TextOf(const Result<PlanView>& plan, bool dry_run) {
 }  // namespace
 
 Result<std::string> RunAction(Client& client, const std::string& order) {
-  const Json json = Json::parse(order, nullptr, /*allow_exceptions=*/false);
+  // The parser copies what is nested by recursion: a long text could fill the stack.
+  constexpr std::size_t kOrderBytesMax = 1024;
+  const Json json = order.size() > kOrderBytesMax
+                        ? Json()
+                        : Json::parse(order, nullptr, /*allow_exceptions=*/false);
   const auto number = [&json](const char* name) -> std::optional<std::uint32_t> {
     if (!json.is_object() || !json.contains(name) || !json[name].is_number_unsigned()) return {};
     const auto value = json[name].get<std::uint64_t>();
