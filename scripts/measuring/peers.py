@@ -28,7 +28,8 @@ def Load(source):
 
 
 def Figures(line):
-    return {"per_second": float(line.split()[0]), "p99_ms": float(re.search(r"p99 (\S+)", line)[1])}
+    failed = re.search(r"failed (\d+)", line)  # The load for Redis ends at its first error.
+    return {"per_second": float(line.split()[0]), "p99_ms": float(re.search(r"p99 (\S+)", line)[1]), "errors": int(failed[1]) if failed else 0}
 
 
 def Answer(words):
@@ -74,4 +75,5 @@ def Etcd():
                      f" --initial-advertise-peer-urls {url}2 --initial-cluster {members} --logger zap --log-level error")
             stack.enter_context(Running(words.split(), cwd=stack.enter_context(tempfile.TemporaryDirectory())))
         Until(lambda: "OK" in Answer("etcdctl --endpoints=127.0.0.1:7301 put k v".split()), "etcd did not answer")
+        Output([load, "load", "1", "1", "100", "100000"])
         yield lambda kind, outstanding, seconds: Figures(Output([load, kind, *map(str, (outstanding, seconds, 100, 100000))]))

@@ -24,9 +24,11 @@ def ThreadSeconds(pids):
 
 
 def Summary(intervals):
-    p99_ms = sorted(one["p99_us"] / 1000 for one in intervals)
+    """Where nothing was answered, all requests have waited for the whole interval."""
+    p99_ms = sorted(one["p99_us"] / 1000 if one["ok"] else INTERVAL_S * 1000 for one in intervals)
     return {"intervals": len(intervals), "per_second": statistics.fmean(one["ops_per_second"] for one in intervals),
-            "median_p99_ms": statistics.median(p99_ms), "ninth_decile_p99_ms": p99_ms[len(p99_ms) * 9 // 10], "worst_p99_ms": p99_ms[-1]}
+            "median_p99_ms": statistics.median(p99_ms), "ninth_decile_p99_ms": p99_ms[len(p99_ms) * 9 // 10], "worst_p99_ms": p99_ms[-1],
+            "errors": sum(sum(one["errors"].values()) for one in intervals)}
 
 
 def Compaction(programs, seconds):

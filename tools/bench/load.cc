@@ -317,8 +317,9 @@ LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
 
   LoadResult total;
   Clock::time_point from = counted_from;
+  Clock::time_point until = counted_from;
   for (bool last = false; !last;) {
-    const Clock::time_point until = std::min(from + interval, end);
+    until = std::min(until + interval, end);  // A late wake-up does not shift those after it.
     last = !interrupt.Wait(until - Clock::now()) || until == end;
     if (last) {
       for (const std::unique_ptr<Lane>& lane : lanes) lane->Stop();
