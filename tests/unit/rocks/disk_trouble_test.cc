@@ -8,7 +8,6 @@
 #include <future>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -27,8 +26,8 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
  public:
   TroubledDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
 
-  /// Who holds it keeps syncs of the manifest from ending.
-  std::mutex manifest;
+  /// Syncs of the manifest do not end meanwhile. (A mutex would be in a cycle with RocksDB's.)
+  std::atomic<bool> manifest_stalls{false};
   std::atomic<int> manifest_syncs{0};
   /// Each new table counts it down. The one that finds 1 cannot be made.
   std::atomic<int> tables_until_failure{0};
@@ -82,7 +81,7 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
     rocksdb::IOStatus Sync(const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* context) override {
       ++disk_->manifest_syncs;
-      const std::lock_guard wait(disk_->manifest);
+      while (disk_->manifest_stalls) std::this_thread::sleep_for(std::chrono::milliseconds(1));
       return target()->Sync(options, context);
     }
 
@@ -114,7 +113,7 @@ class DiskTrouble : public testing::Test {
   /// While `change` waits for the disk, what a loop does with another replica ends.
   void ExpectNoLoopWaitsFor(const std::function<Status()>& change) {
     ASSERT_TRUE(served_->Apply({{.key = "small", .value = "1"}}, At(1), false).ok());
-    std::unique_lock slow_disk(disk_->manifest);
+    disk_->manifest_stalls = true;
     const int syncs = disk_->manifest_syncs;
     auto changed = std::async(std::launch::async, change);
     EXPECT_TRUE(Await([&] { return disk_->manifest_syncs > syncs; }, kPatience));
@@ -126,7 +125,7 @@ class DiskTrouble : public testing::Test {
       EXPECT_EQ(served_->Get("small", storage::ReadDepth::kMemory).value(), "2");
     });
     EXPECT_EQ(loop.wait_for(kPatience), std::future_status::ready);
-    slow_disk.unlock();
+    disk_->manifest_stalls = false;
     EXPECT_TRUE(changed.get().ok());
     loop.get();
     EXPECT_TRUE(served_->Apply({Large()}, At(3), false).ok());
@@ -195,14 +194,14 @@ TEST_F(DiskTrouble, EntriesAreAppliedWhileAnExportWaitsForRoom) {
         .on_closed_while_full = [] { std::abort(); },
         .on_waiting = [&waits](const std::string&) { waits = true; }});
   ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
-  std::unique_lock slow_disk(disk_->manifest);
+  disk_->manifest_stalls = true;
   const int syncs = disk_->manifest_syncs;
   auto exported = std::async(std::launch::async, [this] { return store_->Export(kServed); });
   EXPECT_TRUE(Await([&] { return disk_->manifest_syncs > syncs; }, kPatience));
   // It comes too late for the export's first flush, and the second finds no room.
   EXPECT_TRUE(served_->Apply({Large()}, At(2), true).ok());
   disk_->full = true;
-  slow_disk.unlock();
+  disk_->manifest_stalls = false;
   EXPECT_TRUE(Await([&] { return waits.load(); }, kPatience));
   auto applied =
       std::async(std::launch::async, [this] { return served_->Apply({Large()}, At(3), true); });
