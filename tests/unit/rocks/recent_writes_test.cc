@@ -243,12 +243,15 @@ TEST_F(RecentWritesTest, ThatWereOverwrittenStillLeadToAFlush) {
     data_ = OpenShard(shard);
     for (int i = 0; i < 1000; ++i) Apply({{Kind::kPut, "key", std::string(1000, 'v')}});
   }
-  ASSERT_TRUE(data_->Flush().ok());  // Behind all that have begun.
-  std::uint64_t flushed = 0;
-  for (std::uint32_t shard = 0; shard + 1 < kShards; ++shard) {
-    flushed += OpenShard(shard)->flushed_applied()->index.value();
-  }
-  EXPECT_GE(flushed, 3000U);
+  // The drainer begins these flushes, as late as it runs; an Apply then chooses the next one.
+  EXPECT_TRUE(Soon([this] {
+    Apply({});
+    std::uint64_t flushed = 0;
+    for (std::uint32_t shard = 0; shard + 1 < kShards; ++shard) {
+      flushed += OpenShard(shard)->flushed_applied()->index.value();
+    }
+    return flushed >= 3000;
+  }));
 }
 
 }  // namespace
