@@ -373,7 +373,8 @@ Status RocksShard::BeginFlush(bool may_wait) {
 void RocksShard::FlushSoon(std::unique_lock<std::mutex> applying) {
   TryHandOver();
   flush_wanted_ = true;
-  if (!HasSealed()) return BeginFlush(/*may_wait=*/false).IgnoreError();
+  // It fails while the drainer ends its last piece, who then finds this lock taken.
+  if (!HasSealed() && BeginFlush(/*may_wait=*/false).ok()) return;
   applying.unlock();  // First: the drainer begins a flush only when it gets this lock.
   place_.drainer->Wake(this);
 }

@@ -12,6 +12,7 @@
 
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
+#include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -67,6 +68,9 @@ class ExpiredEntries : public testing::Test {
       Put("filler", {});
       ASSERT_TRUE(data_->Flush().ok());
     }
+    // Before anybody looks: the row cache would keep what the merge is about to drop.
+    ASSERT_TRUE(
+        Await([this] { return store_->PendingCompactionBytes() == 0; }, std::chrono::seconds(30)));
   }
   [[nodiscard]] bool IsStored(const std::string& key) const {
     return data_->Get(storage::EncodeDataKey("shard", key), ReadDepth::kDisk).value().has_value();

@@ -12,6 +12,7 @@
 #include "rocks/recent_writes.h"
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
+#include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -55,10 +56,7 @@ class RecentWritesTest : public testing::Test {
   }
   /// Whether that comes true within ten seconds.
   static bool Soon(const std::function<bool()>& holds) {
-    for (int i = 0; i < 10'000 && !holds(); ++i) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
-    return holds();
+    return Await(holds, std::chrono::seconds(10));
   }
   [[nodiscard]] Map ReadAll() const {
     const storage::KeyRange range = storage::SpaceRange(storage::KeySpace::kData);
@@ -180,6 +178,8 @@ TEST_F(RecentWritesTest, ThatAreHalfDrainedAreNeitherScannedNorFlushed) {
       ASSERT_EQ(data_->Get(KeyAt(read, kKeys), Depth::kDisk).value(), std::to_string(read));
       if (random.OneIn(3000)) expect_the_state_of_the_mark();
     }
+    // However slow the disk is, one flush is not lost.
+    ASSERT_TRUE(Soon([this] { return data_->flushed_applied()->index.value() > 0; }));
     Open(2 << 20);
     expect_the_state_of_the_mark();
   }
