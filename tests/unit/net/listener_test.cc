@@ -336,7 +336,7 @@ TEST_F(ListenerTest, ARequestThatCannotBeReadCostsOnlyItself) {
 
 TEST_F(ListenerTest, ASilentStrangerIsClosed) {
   ListenerOptions options;
-  options.handshake_timeout = std::chrono::milliseconds(20);
+  options.handshake_timeout = std::chrono::milliseconds(500);  // The client below has no more.
   Open(options);
   RawSocket silent(listener_->port());
   EXPECT_EQ(silent.ReadGoodbye(), Code::kOk) << "closed without a word";

@@ -207,17 +207,6 @@ TEST(PeerLinksTest, MessagesGoBothWaysOnTwoLanesInOrder) {
 
 const std::size_t kLargeBytes = 12'000'000;
 
-TEST(PeerLinksTest, ALargeMessageDoesNotHoldUpTheOtherLane) {
-  TestNode one(1, 1);
-  TestNode two(2, 1);
-  one.Know(2, two.port());
-  ASSERT_TRUE(one.IsLinkedTo(2));
-  ASSERT_TRUE(one.Send(2, env::Lane::kBulk, std::string(kLargeBytes, 'x')));
-  ASSERT_TRUE(one.Send(2, env::Lane::kLiveness, "first"));
-  EXPECT_EQ(NextMessage(&two), "message 1 liveness first");
-  EXPECT_EQ(NextMessage(&two), "message 1 bulk xxxxxxxxxxxxxxxxxxxx");
-}
-
 TEST(PeerLinksTest, APeerThatStoppedIsGoneOnce) {
   TestNode one(1, 1);
   auto two = std::make_unique<TestNode>(2, 3);
@@ -279,6 +268,23 @@ class FakePeer {
   asio::io_context context_;
   Tcp::acceptor acceptor_;
 };
+
+TEST(PeerLinksTest, ALargeMessageDoesNotHoldUpTheOtherLane) {
+  TestNode one(1, 1);
+  FakePeer peer;
+  one.Know(2, peer.port());
+  peer.AcceptBoth(7);
+  ASSERT_TRUE(one.IsLinkedTo(2));
+  const auto next = [](RawSocket& socket) {
+    std::string payload = "probe";
+    while (payload == "probe") payload = socket.ReadPayload();
+    return payload;
+  };
+  ASSERT_TRUE(one.Send(2, env::Lane::kBulk, std::string(kLargeBytes, 'x')));
+  ASSERT_TRUE(one.Send(2, env::Lane::kLiveness, "first"));
+  EXPECT_EQ(next(*peer.sockets.front()), "first") << "though nobody reads the large one";
+  EXPECT_EQ(next(*peer.sockets.back()).size(), kLargeBytes);
+}
 
 TEST(PeerLinksTest, AResetAloneIsNotGone) {
   TestNode one(1, 1);
@@ -451,6 +457,7 @@ TEST(PeerLinksTest, ADoubtedLinkCarriesOnUntilAFreshOneIsAnswered) {
   using std::chrono::milliseconds;
   TestNode one(1, 1);
   FakePeer peer;
+  const auto began_at = Clock();
   one.Know(2, peer.port());
   peer.AcceptBoth(7);
   ASSERT_TRUE(one.IsLinkedTo(2));
@@ -464,7 +471,7 @@ TEST(PeerLinksTest, ADoubtedLinkCarriesOnUntilAFreshOneIsAnswered) {
     while (Clock() - up_at < milliseconds(1200)) one.Redial(2, env::Lane::kBulk);
   });
   const proto::Hello hello = peer.TakeHello();
-  EXPECT_GE(Clock() - up_at, milliseconds(800));
+  EXPECT_GE(Clock() - began_at, milliseconds(1000));
   doubt.join();
   EXPECT_EQ(hello.lane(), static_cast<std::uint32_t>(env::Lane::kBulk));
   EXPECT_GT(hello.dial(), dial.value());
@@ -511,10 +518,10 @@ TEST(PeerLinksTest, ASynThatIsNotAnsweredIsGivenUpAndAFreshSocketUsed) {
 TEST(PeerLinksTest, AConnectionThatGetsNoHelloIsKeptWithOneMoreASecond) {
   TestNode one(1, 1);
   FakePeer peer;
+  const auto first_at = Clock();
   one.Know(2, peer.port());
   if (peer.Accept(7) == env::Lane::kBulk) peer.Accept(7);
   // One lane is up, the other's hellos stay without an answer.
-  const auto first_at = Clock();
   if (peer.sockets.size() == 1) peer.TakeHello();
   RawSocket* const first = peer.sockets.back().get();
   for (int more = 1; more <= 2; ++more) {

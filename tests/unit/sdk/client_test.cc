@@ -164,14 +164,17 @@ TEST_F(ClientTest, DrainingWaitsForWhatIsUnderWayAndTakesNoMore) {
   ASSERT_TRUE(client_->Put("k", "v").ok());
   node_.Hold();
   std::atomic<bool> returned{false};
+  std::promise<void> may_return;
   client_->AsyncPut("k", "w", {.timeout = 300ms}, [&](const Result<Version>& put) {
     EXPECT_EQ(put.status().code(), Code::kDeadlineExceeded);
+    may_return.get_future().wait();
     std::this_thread::sleep_for(20ms);  // It is waited for, too.
     returned = true;
   });
   node_.AwaitHeldWrite();
   EXPECT_EQ(client_->Drain(10ms).code(), Code::kDeadlineExceeded);
   EXPECT_FALSE(returned);
+  may_return.set_value();
   EXPECT_EQ(client_->Put("k", "x").status().code(), Code::kCancelled);
   const Status drained = client_->Drain(Timeout::max());
   EXPECT_TRUE(drained.ok()) << drained.ToString();
