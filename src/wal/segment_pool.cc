@@ -198,7 +198,10 @@ Result<File> SegmentPool::Fill(const std::string& spare, std::uint64_t bytes,
     if (stopping_) return Status(Code::kCancelled, "the log is being closed");
   }
   if (Status status = directory_->Rename(filling, spare); !status.ok()) return status;
-  if (Status status = directory_->Sync(); !status.ok()) return status;
+  if (Status status = directory_->Sync(); !status.ok()) {
+    directory_->Remove(spare).IgnoreError();  // Else each try would leave one.
+    return status;
+  }
   file->set_path(directory_->PathOf(spare));
   return file;
 }

@@ -87,6 +87,14 @@ int FaultyDisk::Fdatasync(int /*fd*/) {
   return 0;
 }
 
+int FaultyDisk::Fsync(int /*fd*/) {
+  if (!fails_directory_syncs) return 0;
+  ++failed_directory_syncs;
+  failed_directory_syncs.notify_all();
+  errno = EIO;
+  return -1;
+}
+
 void FaultyDisk::Stall() {
   const std::lock_guard lock(mutex_);
   stalling_ = true;

@@ -53,6 +53,7 @@ class FaultyDisk : public UnsyncedDisk {
  public:
   ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) override;
   int Fdatasync(int fd) override;
+  int Fsync(int fd) override;
   std::uint64_t FreeBytes(int /*fd*/) override { return free_bytes; }
 
   std::atomic<std::uint64_t> free_bytes{std::uint64_t{1} << 40};
@@ -64,6 +65,9 @@ class FaultyDisk : public UnsyncedDisk {
   std::atomic<int> syncs{0};
   /// Writes that have failed. Waiters are notified.
   std::atomic<int> failed_writes{0};
+  std::atomic<bool> fails_directory_syncs{false};
+  /// Waiters are notified.
+  std::atomic<int> failed_directory_syncs{0};
 
   /// Syncs wait until Release, and the caller until one of them does.
   void Stall();

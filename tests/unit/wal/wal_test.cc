@@ -182,6 +182,21 @@ TEST_F(WalTest, NothingIsWrittenForASegmentThatDoesNotFit) {
   EXPECT_TRUE(Append(last).ok());
 }
 
+TEST_F(WalTest, ASpareWhoseNameCannotBeSyncedTakesNoRoom) {
+  Open();
+  ASSERT_TRUE(Append(1).ok());
+  disk_.fails_directory_syncs = true;
+  // One is being made, or the next segment takes it and fails.
+  for (std::uint64_t last = 2; disk_.failed_directory_syncs == 0 && Append(last).ok();) ++last;
+  for (int seen = 0; seen < 3; seen = disk_.failed_directory_syncs) {
+    disk_.failed_directory_syncs.wait(seen);
+  }
+  wal_.reset();
+  for (const auto& file : std::filesystem::directory_iterator(dir_)) {
+    EXPECT_FALSE(file.path().filename().string().starts_with(kSparePrefix)) << file;
+  }
+}
+
 // Connections that say nothing had taken them all, and the node ended at its next segment.
 TEST_F(WalTest, TheNextSegmentNeedsNoDescriptor) {
   Open();
