@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "meta/node_sets.h"
 #include "node/claims.h"
 #include "ring/node_address.h"
 #include "wire/map_codec.h"
@@ -41,6 +42,13 @@ bool MapLink::IsPlacedOn(ShardId shard, NodeId node) const {
     return std::ranges::find(place, node) != place.end();
   };
   return shard <= map->meta_shard() && (has(map->PlaceOf(shard)) || has(map->TargetOf(shard)));
+}
+
+std::size_t MapLink::CountPlaces(ShardId shard) const {
+  const MapHolder::Map map = map_.Get();
+  if (shard > map->meta_shard()) return 0;
+  const std::vector<NodeId>& place = map->PlaceOf(shard);
+  return place.size() + meta::Without(map->TargetOf(shard), place).size();
 }
 
 std::vector<NodeId> MapLink::OtherNodes() const {

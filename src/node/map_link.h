@@ -64,6 +64,8 @@ class MapLink {
   [[nodiscard]] FeatureLevel level() const { return level_.load(); }
   /// Whether the map has the shard on that node, or on its way there. Any thread.
   [[nodiscard]] bool IsPlacedOn(ShardId shard, NodeId node) const;
+  /// Of how many nodes that is true. Any thread.
+  [[nodiscard]] std::size_t CountPlaces(ShardId shard) const;
   /// The map's other nodes but for those that are removed. Any thread.
   [[nodiscard]] std::vector<NodeId> OtherNodes() const;
   /// Any directory of another node of the cluster: what it may say for a shard, the shard's members

@@ -61,6 +61,7 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
   services.is_placed_on = [this](ShardId shard, NodeId node) {
     return map_->IsPlacedOn(shard, node);
   };
+  services.count_places = [this](ShardId shard) { return map_->CountPlaces(shard); };
 
   services.take_snapshot_slot = [this] { return snapshot_slots_.Take(); };
   services.take_snapshot_bytes = [this](std::size_t bytes) {

@@ -101,6 +101,7 @@ class ShardLoop final : public replica::Host {
     std::function<std::uint64_t()> draw_secret = nullptr;
     /// Whether the cluster map has the shard on that node, or on its way there. Thread-safe.
     std::function<bool(ShardId, NodeId)> is_placed_on = [](ShardId, NodeId) { return true; };
+    std::function<std::size_t(ShardId)> count_places = [](ShardId) { return SIZE_MAX; };
     /// Thread-safe.
     std::function<replica::TimeOfDay(MonotonicTime now)> time_of_day = [](MonotonicTime) {
       return replica::TimeOfDay();
@@ -191,6 +192,9 @@ class ShardLoop final : public replica::Host {
   }
   [[nodiscard]] bool IsPlacedHere(ShardId shard) const override {
     return services_.is_placed_on(shard, services_.self);
+  }
+  [[nodiscard]] std::size_t CountPlaces(ShardId shard) const override {
+    return services_.count_places(shard);
   }
   void OnLeads(ShardId shard, std::optional<Term> term) override;
   void OnOtherEpoch(const replica::Replica& replica, NodeId from, std::uint64_t epoch) override {

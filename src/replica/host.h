@@ -76,6 +76,8 @@ class Agreed {
   /// Whether the cluster map has the shard on that node, or on this one, or on its way there.
   [[nodiscard]] virtual bool IsPlacedOn(ShardId shard, NodeId node) const = 0;
   [[nodiscard]] virtual bool IsPlacedHere(ShardId shard) const = 0;
+  /// Of how many nodes that is true.
+  [[nodiscard]] virtual std::size_t CountPlaces(ShardId shard) const = 0;
 };
 
 /// What the node's replicas share: one does not take all.

@@ -272,11 +272,13 @@ bool Replica::GivesWay(NodeId by, MonotonicTime now) {
   if (asked_membership_at_ == kNever || now - asked_membership_at_ > kAloneMax) AskMembers(now);
   removed_by_.insert(by);
   // Where there is one other voter, or the others are of a release that bears no witness, one must
-  // do.
+  // do. The voters may have become fewer since this replica heard of them: the map tells.
   const auto others =
       std::ranges::count_if(raft_.members().voters,
                             [this](const raft::Member& voter) { return voter.id != raft_.self(); });
-  const bool two = others > 1 && host_->feature_level() >= features::kWitnesses;
+  const bool is_alone = host_->IsPlacedHere(shard_) && host_->IsPlacedOn(shard_, by) &&
+                        host_->CountPlaces(shard_) <= 2;
+  const bool two = others > 1 && !is_alone && host_->feature_level() >= features::kWitnesses;
   return IsRemovedBy(two ? 2 : 1);
 }
 

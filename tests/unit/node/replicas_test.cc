@@ -151,6 +151,32 @@ TEST_F(Replicas, ABeginThatNothingFollowsIsForgotten) {
   EXPECT_EQ(Hosted(), kNew);
 }
 
+TEST_F(Replicas, AMadeUpTermIsForgottenWithItsBegin) {
+  Start();
+  HearAll(WholeSnapshot({.to = kNew, .term = 1000})[0]);
+  process_->loop.Pass(70s);
+  Fill({.to = kNew, .transfer = 78});
+  EXPECT_EQ(Hosted(), kNew);
+}
+
+// The run: the shard has shrunk to one voter while this node was down, and comes back here.
+TEST_F(Replicas, OneNodeSufficesWhereTheShardIsOnNoOther) {
+  peers_know_ = FeatureLevel(1);
+  Start();
+  Place({NodeId(1), NodeId(2)}, /*level=*/1);
+  Fill(kNew);
+  EXPECT_EQ(Hosted(), kNew);
+}
+
+// What the map has elsewhere may be the last good copy.
+TEST_F(Replicas, OneNodeDoesNotSufficeWhereTheShardIsOnTwoOthers) {
+  peers_know_ = FeatureLevel(1);
+  Start();
+  Place({NodeId(2), NodeId(3)}, /*level=*/1);
+  Fill(kNew);
+  EXPECT_EQ(Hosted(), Own());
+}
+
 // From level 1 on members bear witness: a primary's word alone replaces nobody.
 TEST_F(Replicas, OnlyOneThatTwoNodesCallReplacedGivesWay) {
   peers_know_ = FeatureLevel(1);

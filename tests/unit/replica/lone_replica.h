@@ -150,6 +150,9 @@ class LoneReplica final : public Host {
   [[nodiscard]] bool IsPlacedHere(ShardId shard) const override {
     return IsPlacedOn(shard, own_node_);
   }
+  [[nodiscard]] std::size_t CountPlaces(ShardId) const override {
+    return placed.empty() ? SIZE_MAX : placed.size();
+  }
   void OnLeads(ShardId, std::optional<Term> term) override { leads_ = term; }
   void OnFatal(const Status&) override { failed_ = true; }
   [[nodiscard]] FeatureLevel feature_level() const override { return level; }
