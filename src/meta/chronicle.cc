@@ -120,23 +120,22 @@ void Chronicle::LookAtLinks(const ring::ClusterMap& map, const Reports& reports,
   const auto silent = [&](NodeId to, NodeId from) {
     return reports.Of(to)->unheard_peers.contains(from);
   };
-  for (std::size_t i = 0; i < map.nodes.size(); ++i) {
-    for (std::size_t j = i + 1; j < map.nodes.size(); ++j) {
-      const Pair pair = std::minmax(map.nodes[i].id, map.nodes[j].id);
-      const auto cut = cuts_.find(pair);
-      if (!settled(pair.first) || !settled(pair.second)) {
-        if (cut != cuts_.end()) cuts_.erase(cut);  // What became of the node is told.
-        continue;
-      }
-      const bool is_cut = silent(pair.first, pair.second) || silent(pair.second, pair.first);
-      const std::string both = Name(pair.first) + " and " + Name(pair.second);
-      if (is_cut && cut == cuts_.end()) {
-        cuts_.emplace(pair, now);
-        lines_.push_back(both + " do not hear each other");
-      } else if (!is_cut && cut != cuts_.end()) {
-        lines_.push_back(both + " hear each other again, after " + Seconds(now - cut->second));
-        cuts_.erase(cut);
-      }
+  const auto both = [](Pair pair) { return Name(pair.first) + " and " + Name(pair.second); };
+  std::erase_if(cuts_, [&](const auto& cut) {
+    const auto& [pair, since] = cut;
+    // What became of the node is told.
+    if (!settled(pair.first) || !settled(pair.second)) return true;
+    if (silent(pair.first, pair.second) || silent(pair.second, pair.first)) return false;
+    lines_.push_back(both(pair) + " hear each other again, after " + Seconds(now - since));
+    return true;
+  });
+  // Not by pairs: a thousand nodes have half a million.
+  for (const ring::NodeInfo& node : map.nodes) {
+    if (!settled(node.id)) continue;
+    for (const NodeId peer : reports.Of(node.id)->unheard_peers) {
+      if (peer == node.id || !settled(peer) || map.FindNode(peer) == nullptr) continue;
+      const Pair pair = std::minmax(node.id, peer);
+      if (cuts_.emplace(pair, now).second) lines_.push_back(both(pair) + " do not hear each other");
     }
   }
 }

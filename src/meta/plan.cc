@@ -49,23 +49,37 @@ void SetTarget(ring::ClusterMap* map, ShardId shard, Nodes to) {
   move->second.to = std::move(to);
 }
 
-void KeepLost(const ring::ClusterMap& map, const Nodes& from, std::size_t wanted, Nodes* to) {
-  for (const NodeId id : from) {
-    if (to->size() >= wanted) return;
-    const ring::NodeInfo* node = map.FindNode(id);
-    const bool stays = node != nullptr && node->lost && node->state == ring::NodeState::kActive;
-    if (stays && !Contains(*to, id)) to->push_back(id);
-  }
+// Not who is lost before it has its copy: that move would never end. Then whom it was to replace
+// stays.
+void KeepLost(const ring::ClusterMap& map, ShardId shard, const MoveStages& stages,
+              const Nodes& from, std::size_t wanted, Nodes* to) {
+  const Nodes& place = map.PlaceOf(shard);
+  const auto keep = [&](const Nodes& nodes, std::size_t most) {
+    for (const NodeId id : nodes) {
+      if (to->size() >= most) return;
+      const ring::NodeInfo* node = map.FindNode(id);
+      const bool stays = node != nullptr && node->lost && node->state == ring::NodeState::kActive;
+      if (!stays || Contains(*to, id)) continue;
+      if (Contains(place, id) || stages(shard) == MoveStage::kVoters) to->push_back(id);
+    }
+  };
+  keep(from, wanted);
+  keep(place, std::min(wanted, from.size()));
 }
 
-// The drain was accepted when there were nodes enough. It goes on when there are again.
-void KeepDrained(const ring::ClusterMap& map, ShardId shard, Nodes* to) {
-  const std::size_t wanted = std::min<std::size_t>(map.replicas, map.TargetOf(shard).size());
-  for (const NodeId id : map.PlaceOf(shard)) {
-    if (to->size() >= wanted) return;
-    const ring::NodeInfo* node = map.FindNode(id);
-    const bool stays = node != nullptr && !node->lost && node->state == ring::NodeState::kDraining;
-    if (stays && !Contains(*to, id)) to->push_back(id);
+// The drain was accepted when there were nodes enough. It goes on when there are again. Who is lost
+// comes last, and only where it was to stay already.
+void KeepDrained(const ring::ClusterMap& map, ShardId shard, std::size_t most, Nodes* to) {
+  const Nodes& target = map.TargetOf(shard);
+  const std::size_t wanted = std::min(most, target.size());
+  for (const bool lost : {false, true}) {
+    for (const NodeId id : map.PlaceOf(shard)) {
+      if (to->size() >= wanted) return;
+      const ring::NodeInfo* node = map.FindNode(id);
+      const bool stays = node != nullptr && node->state == ring::NodeState::kDraining &&
+                         node->lost == lost && (!lost || Contains(target, id));
+      if (stays && !Contains(*to, id)) to->push_back(id);
+    }
   }
 }
 
@@ -102,7 +116,7 @@ const Nodes& StandsOn(const ring::ClusterMap& map, ShardId shard, const MoveStag
 }
 
 Nodes PlanVoters(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>& takers,
-                 const Nodes& voters) {
+                 const MoveStages& stages, const Nodes& voters) {
   Nodes next = ring::ChooseVoters(takers, voters, ring::kMetaVotersMax);
   // Rather an even number of voters than one copy of the map.
   const std::size_t least = std::min<std::size_t>(voters.size(), ring::kReplicasDefault);
@@ -113,20 +127,23 @@ Nodes PlanVoters(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>&
   for (const ring::NodeInfo& node : takers) {
     if (next.size() < least && !Contains(next, node.id)) next.push_back(node.id);
   }
-  KeepLost(map, voters, least, &next);
+  KeepLost(map, map.meta_shard(), stages, voters, least, &next);
   return next;
 }
 
 // By shard, the meta group last; so is `start`.
 std::vector<Nodes> PlanFrom(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>& takers,
-                            std::vector<Nodes> start, bool accept_fewer_copies) {
-  Nodes voters = PlanVoters(map, takers, start.back());
+                            const MoveStages& stages, std::vector<Nodes> start,
+                            bool accept_fewer_copies) {
+  Nodes voters = PlanVoters(map, takers, stages, start.back());
   start.pop_back();
   std::vector<Nodes> planned = ring::Replan(takers, start, map.replicas);
-  for (std::size_t shard = 0; shard < start.size(); ++shard) {
-    KeepLost(map, start[shard], map.replicas, &planned[shard]);
-    if (accept_fewer_copies) continue;
-    KeepDrained(map, ShardId(static_cast<std::uint32_t>(shard)), &planned[shard]);
+  for (std::uint32_t shard = 0; shard < start.size(); ++shard) {
+    KeepLost(map, ShardId(shard), stages, start[shard], map.replicas, &planned[shard]);
+    if (!accept_fewer_copies) KeepDrained(map, ShardId(shard), map.replicas, &planned[shard]);
+  }
+  if (!accept_fewer_copies) {
+    KeepDrained(map, map.meta_shard(), std::min(map.replicas, ring::kReplicasDefault), &voters);
   }
   planned.push_back(std::move(voters));
   return planned;
@@ -150,9 +167,9 @@ void Replan(State* state, const MoveStages& stages, bool accept_fewer_copies) {
     standing.push_back(StandsOn(map, shard, stages));
     targets.push_back(map.TargetOf(shard));
   }
-  std::vector<Nodes> planned = PlanFrom(map, takers, targets, accept_fewer_copies);
+  std::vector<Nodes> planned = PlanFrom(map, takers, stages, targets, accept_fewer_copies);
   if (standing != targets) {
-    std::vector<Nodes> anew = PlanFrom(map, takers, standing, accept_fewer_copies);
+    std::vector<Nodes> anew = PlanFrom(map, takers, stages, standing, accept_fewer_copies);
     if (CountCopies(standing, anew) < CountCopies(standing, planned)) planned = std::move(anew);
   }
   for (ShardId shard; shard <= map.meta_shard(); ++shard) {

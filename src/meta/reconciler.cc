@@ -186,11 +186,28 @@ class Round {
            std::string(" (ringfortctl node add)");
   }
 
+  // While a member is not whole its primary has no replica destroyed. Whether to wait for that
+  // would not end: the plan keeps a lost voter, and nothing else is amiss. Every shard has a
+  // report.
+  [[nodiscard]] bool OnlyLostVotersAreAmiss() const {
+    const ring::ClusterMap& map = state().map;
+    bool one_is_kept = false;
+    for (ShardId shard; shard <= map.meta_shard(); ++shard) {
+      const LastShardReport& led = *reports_.Of(shard);
+      for (const NodeId id :
+           Without(NodesOf(led.members.voters), reports_.HealthyVoters(led, now_))) {
+        const ring::NodeInfo* node = map.FindNode(id);
+        if (node == nullptr || !node->lost || !Contains(map.TargetOf(shard), id)) return false;
+        one_is_kept = true;
+      }
+    }
+    return one_is_kept;
+  }
+
   // A node that is gone ends, and nobody hears it any more: so every shard's own log must have
   // said that it is no member [member.removal], committed, or that might be taken back.
   [[nodiscard]] bool IsEmpty(NodeId node, const LastNodeReport* news) const {
     const bool alive = reports_.IsAlive(node, now_);
-    if (alive && news->replicas > 0) return false;
     if (!alive && reports_.SinceHeard(node, since_, now_) <= kDeadAfter) return false;
     for (std::uint32_t i = 0; i <= state().map.shards(); ++i) {
       const ShardId shard(i);
@@ -199,7 +216,7 @@ class Round {
       const LastShardReport* led = reports_.Of(shard);
       if (led == nullptr || led->changing || IsMember(led->members, node)) return false;
     }
-    return true;
+    return !alive || news->replicas == 0 || OnlyLostVotersAreAmiss();
   }
 
   static bool IsMember(const raft::Members& members, NodeId node) {

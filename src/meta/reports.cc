@@ -1,6 +1,7 @@
 #include "meta/reports.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/text.h"
@@ -9,6 +10,12 @@
 
 namespace ringfort::meta {
 namespace {
+
+/// Of what another node says for people.
+constexpr std::size_t kReasonMax = 200;
+/// More than a cluster has nodes.
+constexpr std::size_t kPeersMax = 4096;
+constexpr std::uint64_t kClockMax = std::numeric_limits<std::int64_t>::max();
 
 std::optional<LastShardReport> Decode(NodeId from, const proto::LedReport& led) {
   auto members = wire::DecodeMembers(led.members());
@@ -20,16 +27,13 @@ std::optional<LastShardReport> Decode(NodeId from, const proto::LedReport& led) 
   news.changing = led.changing() || news.members.joint();
   news.data_bytes = led.data_bytes();
   news.load_ns = led.load_ns();
-  news.refused = led.refused();
+  news.refused = OneLine(led.refused(), kReasonMax);
   for (const proto::FollowerReport& follower : led.followers()) {
     news.followers.push_back({NodeId(follower.node()), follower.caught_up(), follower.sent_bytes(),
                               follower.total_bytes()});
   }
   return news;
 }
-
-/// Of what another node says for people.
-constexpr std::size_t kReasonMax = 200;
 
 }  // namespace
 
@@ -68,18 +72,23 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   node.shutting_down = report.shutting_down();
   node.ready = report.ready();
   node.voids.clear();
-  for (const std::uint32_t shard : report.void_shards()) node.voids.insert(ShardId(shard));
+  for (const std::uint32_t shard : report.void_shards()) {
+    if (ShardId(shard) <= last_) node.voids.insert(ShardId(shard));
+  }
   node.unheard_peers.clear();
-  for (const std::uint32_t peer : report.unheard_peers()) node.unheard_peers.insert(NodeId(peer));
+  for (const std::uint32_t peer : report.unheard_peers()) {
+    if (node.unheard_peers.size() < kPeersMax) node.unheard_peers.insert(NodeId(peer));
+  }
   node.log_stalled = std::chrono::milliseconds(report.log_stalled_ms());
   node.denied = report.denied();
   node.denied_last = OneLine(report.denied_last(), kReasonMax);
   node.tokens = report.tokens();
   node.tokens_last = OneLine(report.tokens_last(), kReasonMax);
-  node.clock_ahead_ms =
-      static_cast<std::int64_t>(report.clock_unix_ms()) - static_cast<std::int64_t>(unix_ms);
+  node.clock_ahead_ms = static_cast<std::int64_t>(std::min(report.clock_unix_ms(), kClockMax)) -
+                        static_cast<std::int64_t>(unix_ms);
   // The first release says nothing of it.
-  node.release = report.release().empty() ? features::ReleaseOf(FeatureLevel()) : report.release();
+  node.release = report.release().empty() ? features::ReleaseOf(FeatureLevel())
+                                          : OneLine(report.release(), kReasonMax);
   node.protection = auth::ProtectionOf(report.protection());
   node.knows = FeatureLevel(report.knows_level());
   for (const std::uint32_t shard : report.no_longer_led()) {

@@ -128,6 +128,14 @@ TEST(WaitGoal, ADeadNodeNeedNotSayItselfThatItIsEmpty) {
   EXPECT_EQ(Emptied(9).missing(state), "") << "it is no member";
 }
 
+TEST(WaitGoal, ADrainSaysWhichDeadNodeKeepsItsReplicasFromBeingDestroyed) {
+  ClusterStateView state = survey::SampleState();
+  state.nodes[2].node.state = NodeState::kDraining;
+  state.nodes[2].replicas_planned = 0;
+  state.nodes[1].alive = false;
+  EXPECT_THAT(Emptied(3).missing(state), HasSubstr("while node 2 is dead"));
+}
+
 TEST(WaitGoal, ADrainWithoutNodesEnoughSaysHowItGoesOn) {
   ClusterStateView state = survey::SampleState();
   state.nodes[2].node.state = NodeState::kDraining;

@@ -37,12 +37,21 @@ class PlanTest : public testing::Test {
     for (int i = 0; i < 100 && std::ranges::none_of(cluster_.shards, copies); ++i) cluster_.Step();
     ASSERT_TRUE(std::ranges::any_of(cluster_.shards, copies));
   }
+  void Lose(std::uint32_t node) {
+    cluster_.Kill(NodeId(node));
+    while (!cluster_.state.map.FindNode(NodeId(node))->lost) cluster_.Step();
+  }
+  // The meta group too.
+  void ExpectThreeVoters() const {
+    for (std::size_t i = 0; i <= 16; ++i) {
+      EXPECT_EQ(cluster_.shards[i].members.voters.size(), 3U) << i;
+    }
+  }
   // The removal is accepted because three nodes are left. Nothing moves before the loss.
   void RemoveThreeThenLoseFour() {
     cluster_.state.paused = true;
     Change(proto::ChangeNode::REMOVE, 3);
-    cluster_.Kill(NodeId(4));
-    while (!cluster_.state.map.FindNode(NodeId(4))->lost) cluster_.Step();
+    Lose(4);
     cluster_.state.paused = false;
   }
   void ExpectNothingWrong() const { EXPECT_TRUE(cluster_.wrong.empty()) << cluster_.wrong.front(); }
@@ -66,7 +75,7 @@ TEST_F(PlanTest, ADrainThatIsTakenBackBeforeItBeginsCostsNothing) {
 TEST_F(PlanTest, ARemovalWaitsWhileTheLossOfAnotherNodeLeavesTooFew) {
   RemoveThreeThenLoseFour();
   Run(std::chrono::seconds(120));
-  for (std::size_t i = 0; i < 16; ++i) EXPECT_EQ(cluster_.shards[i].members.voters.size(), 3U) << i;
+  ExpectThreeVoters();
   cluster_.Join();
   Run(std::chrono::seconds(120));
   EXPECT_EQ(cluster_.ReplicasOn(NodeId(3)), 0U);
@@ -80,6 +89,66 @@ TEST_F(PlanTest, ARemovalThatWaitsGoesOnOnceFewerCopiesAreAccepted) {
   for (std::uint32_t i = 0; i < 16; ++i) {
     EXPECT_EQ(std::ranges::count(cluster_.state.map.TargetOf(ShardId(i)), NodeId(3)), 0) << i;
   }
+}
+
+// No primary has a replica destroyed while a member is down [member.removal].
+TEST_F(PlanTest, ARemovalDoesNotWaitForWhatALostNodeKeepsFromBeingDestroyed) {
+  cluster_.nodes[NodeId(3)].stale_replicas = 4;
+  Change(proto::ChangeNode::REMOVE, 3);
+  Run(std::chrono::seconds(120));
+  ASSERT_EQ(cluster_.ReplicasOn(NodeId(3)), 0U);
+  EXPECT_EQ(cluster_.state.map.FindNode(NodeId(3))->state, ring::NodeState::kDraining);
+  Lose(4);
+  Run(std::chrono::seconds(5));
+  EXPECT_EQ(cluster_.state.map.FindNode(NodeId(3))->state, ring::NodeState::kRemoved);
+  ExpectNothingWrong();
+}
+
+TEST_F(PlanTest, AMoveToANodeThatIsLostBeforeItHasTheCopyIsGivenUp) {
+  Change(proto::ChangeNode::REMOVE, 3);
+  const auto copies_to_four = [](const auto& shard) {
+    return std::ranges::count(shard.members.learners, NodeId(4), &raft::Member::node) > 0;
+  };
+  while (std::ranges::none_of(cluster_.shards, copies_to_four)) cluster_.Step();
+  Lose(4);
+  Run(std::chrono::seconds(120));
+  ExpectThreeVoters();
+  Replan(&cluster_.state, cluster_.stages(), /*accept_fewer_copies=*/true);
+  ++cluster_.state.map.version;
+  Run(std::chrono::seconds(120));
+  EXPECT_EQ(CountMoves(), 0U);
+  EXPECT_EQ(cluster_.ReplicasOn(NodeId(3)), 0U);
+  ExpectNothingWrong();
+}
+
+TEST_F(PlanTest, ALostNodeStaysWhereItsSuccessorIsLostToo) {
+  cluster_.state.paused = true;
+  Lose(3);
+  Lose(4);
+  for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
+    EXPECT_EQ(cluster_.state.map.TargetOf(shard).size(), 3U) << shard;
+  }
+}
+
+TEST_F(PlanTest, ADeadNodeThatIsRemovedIsNotTakenBackWhenAnotherIsLost) {
+  cluster_.state.paused = true;
+  Lose(3);
+  Change(proto::ChangeNode::REMOVE, 3);
+  Lose(4);
+  for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
+    EXPECT_EQ(std::ranges::count(cluster_.state.map.TargetOf(shard), NodeId(3)), 0) << shard;
+  }
+}
+
+TEST_F(PlanTest, ANodeWhoseRemovalWaitsKeepsItsCopiesThoughItIsLostMeanwhile) {
+  RemoveThreeThenLoseFour();
+  Run(std::chrono::seconds(120));
+  Lose(3);
+  Run(std::chrono::seconds(120));
+  cluster_.Start(NodeId(3));
+  Run(std::chrono::seconds(120));
+  ExpectThreeVoters();
+  ExpectNothingWrong();
 }
 
 TEST_F(PlanTest, AMoveForBalanceThatHasBecomeADrainIsNotCancelled) {
@@ -128,8 +197,7 @@ TEST_F(PlanTest, ADrainThatIsTakenBackInItsMidstCostsWhatWasDone) {
 TEST_F(PlanTest, ANodeThatComesBackKeepsWhatIsNotCopiedYet) {
   for (const bool paused : {true, false}) {
     cluster_.state.paused = paused;
-    cluster_.Kill(NodeId(4));
-    while (!cluster_.state.map.FindNode(NodeId(4))->lost) cluster_.Step();
+    Lose(4);
     if (!paused) RunUntilCopying();
     const std::uint32_t copies = Copies();
     cluster_.Start(NodeId(4));

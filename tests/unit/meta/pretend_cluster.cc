@@ -98,7 +98,7 @@ void PretendCluster::Report(NodeId id) {
   report.set_sequence(++node.sequence);
   report.set_ready(true);
   report.set_disk_free_bytes(std::uint64_t{1} << 40);
-  report.set_replicas(ReplicasOn(id));
+  report.set_replicas(ReplicasOn(id) + node.stale_replicas);
   report.set_disk_room(static_cast<std::uint32_t>(node.room));
   for (std::uint32_t i = 0; i < shards.size(); ++i) {
     const Shard& shard = shards[i];

@@ -27,6 +27,8 @@ class PretendCluster {
     storage::DiskRoom room = storage::DiskRoom::kEnough;
     /// Where it says that it is; empty: nothing.
     std::string address = {};
+    /// Replicas that are no members any more, and that it was not told to destroy.
+    std::uint32_t stale_replicas = 0;
   };
   struct Shard {
     raft::Members members;

@@ -323,6 +323,29 @@ TEST_F(ReconcilerTest, AShardThatWasBegunAnewGetsItsCopiesBack) {
   ExpectNothingWrong(cluster);
 }
 
+TEST(ReportsTest, WhatAFaultyNodeSaysIsKeptWithinBounds) {
+  proto::NodeReport said;
+  said.set_release(std::string(1 << 20, 'r'));
+  said.set_clock_unix_ms(std::uint64_t{1} << 63);
+  for (std::uint32_t i = 0; i < 100'000; ++i) {
+    said.add_void_shards(i);
+    said.add_unheard_peers(i);
+  }
+  raft::Members members;
+  members.voters = {{ReplicaId(1), NodeId(1), Incarnation{1, 1}}};
+  proto::LedReport* led = said.add_led();
+  wire::EncodeMembers(members, led->mutable_members());
+  led->set_refused(said.release());
+  Reports reports(ShardId(4));
+  ASSERT_TRUE(reports.Take({NodeId(1), Incarnation{1, 1}, BootNumber(1)}, said, {}, 1000));
+  const LastNodeReport& kept = *reports.Of(NodeId(1));
+  EXPECT_LT(kept.release.size(), 1000U);
+  EXPECT_LT(reports.Of(ShardId(0))->refused.size(), 1000U);
+  EXPECT_EQ(kept.voids.size(), 5U);
+  EXPECT_LT(kept.unheard_peers.size(), 10'000U);
+  EXPECT_GT(kept.clock_ahead_ms, 0);
+}
+
 // Its primary may have the higher term: what is void counts for nothing all the same.
 TEST(ReportsTest, AnOlderEpochIsNotHeardOf) {
   Reports reports(ShardId(4));

@@ -102,12 +102,18 @@ std::string TakenBack(const ClusterStateView& state, std::uint32_t node, const c
   return NodeName(node) + " is no longer being " + what + " (ringfortctl events)";
 }
 
-/// What to do where the plan leaves replicas on a node that is drained; else empty.
+/// What to do where replicas stay on a node that is drained; else empty.
 std::string WayOut(const ClusterStateView& state, const NodeSummaryView& node) {
-  const bool stays = node.node.state == NodeState::kDraining && node.replicas_planned > 0 &&
-                     MovesOf(state, node.node.id) == 0;
-  if (!stays) return "";
-  return "; too few nodes can take them (add one, or order it again with --accept-fewer-copies)";
+  if (node.node.state != NodeState::kDraining || MovesOf(state, node.node.id) > 0) return "";
+  if (node.replicas_planned > 0) {
+    return "; too few nodes can take them (add one, or order it again with --accept-fewer-copies)";
+  }
+  const auto dead = std::ranges::find_if(state.nodes, [](const NodeSummaryView& other) {
+    return !other.alive && other.replicas_planned > 0;
+  });
+  if (!node.alive || dead == state.nodes.end()) return "";
+  return "; they are not deleted while " + NodeName(dead->node.id) +
+         " is dead (start it, or remove it)";
 }
 
 }  // namespace
@@ -215,7 +221,11 @@ Result<std::string> WaitForMoves(Client& client, const WaitGoal& goal, const Pla
       if (moves.empty()) now.insert(missing);
       obstacles.Tell(now, asked_at, &progress);
       missing += first;
-      if (tally.shards() > 0) progress.Show(MoveProgressLine(tally));
+      if (moves.empty()) {
+        progress.Clear();  // A full bar would say that it is over.
+      } else {
+        progress.Show(MoveProgressLine(tally));
+      }
     }
     if (limit && Clock::now() + kMovePollInterval >= start + *limit) {
       return end(Code::kConditionFailed, "after " + std::to_string(limit->count()) + " ms");
