@@ -154,6 +154,8 @@ TEST_F(OldCopies, TheCopyThatIsLeftIsExported) {
     ASSERT_TRUE(
         Eventually(seconds(60), [&] { return cluster_.CaughtUp(client) && has_applied_all(); }));
   }
+  // At once: an election in between would leave an entry that is never committed.
+  for (const std::uint32_t node : {1U, 2U}) cluster_.Pause(node);
   for (const std::uint32_t node : {1U, 2U}) {
     cluster_.Kill(node);
     fs::remove_all(cluster_.data_dir(node));
@@ -170,6 +172,19 @@ TEST_F(OldCopies, TheCopyThatIsLeftIsExported) {
   std::ifstream in(file);
   const std::string entries((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
   for (int i = 0; i < kEntries; ++i) EXPECT_THAT(entries, HasSubstr(KeyOf(i) + "\tx"));
+
+  // After a crash the data are only in its log: an empty file must not take the last one's place.
+  cluster_.Kill(3);
+  cluster_.Start(3);
+  ctl::Outcome restarted;
+  ASSERT_TRUE(Eventually(seconds(60), [&] {
+    restarted =
+        ctl::Ctl({seeds, "--timeout=2s", "export", file.string(), "--consistency=any-replica"});
+    return restarted.err.find("read from node 3") != std::string::npos;
+  })) << restarted.err;
+  EXPECT_NE(restarted.code, 0);
+  EXPECT_THAT(restarted.err, HasSubstr("more entries in its log"));
+  EXPECT_EQ(fs::file_size(file), entries.size());
 }
 
 // The logs' disks are late on all nodes, and their operator gives all up; then the disks are back.

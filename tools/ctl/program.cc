@@ -241,7 +241,8 @@ std::vector<CtlCommand> DataCommands() {
             "With --consistency=any-replica each shard is read from the one copy, of those that"
             " answer, which has applied the most: also where no majority is left. What that copy"
             " lacks is not in the file; which node each shard was read from is said. Where a shard "
-            "is missing, a FILE that was there stays, and this one is FILE.incomplete.",
+            "is missing, or has no primary and entries that are only in its log, a FILE that was "
+            "there stays, and this one is FILE.incomplete.",
         .flags = {kEntryFormat, kColumns, kConsistency}},
        RunExport},
   };

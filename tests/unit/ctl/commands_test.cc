@@ -385,14 +385,28 @@ TEST_F(DataCommands, VerifyNamesTheNodesThatDiffer) {
   const Outcome verified = Ctl({"verify"});
   EXPECT_EQ(verified.code, 1);
   EXPECT_EQ(verified.out,
-            "shard 1: node 3 holds other data than nodes 2 and 1 at index 200 (stop node 3 and no"
-            " other, move its data directory away and start it again 10 s later: it is filled from"
-            " the others)\n"
+            "shard 1: node 3 holds other data than nodes 2 and 1 at index 200 (keep its data"
+            " directory: shard 2 has no majority that agrees without node 3; see to that first, or"
+            " report it)\n"
             "shard 2: node 2 holds other data than node 1 at index 200 (no majority agrees: keep"
             " the data directories of all, and report it)\n"
             "shard 2: node 3 holds other data than node 1 at index 200 (no majority agrees: keep"
             " the data directories of all, and report it)\n");
   EXPECT_THAT(verified.err, StartsWith("error: verify: 2 of 4 shards differ between replicas"));
+}
+
+TEST_F(DataCommands, VerifyHasANodeFilledAnewOnlyWhereNoShardNeedsIt) {
+  bool two_differs = false;
+  cluster_->sum_of = [&](std::uint32_t node, std::uint32_t shard) {
+    const bool differs = (shard == 1 && node == 3) || (two_differs && shard == 2 && node == 2);
+    return SumView{200, differs ? 1U : 7U, 10, 1000, ""};
+  };
+  EXPECT_THAT(Ctl({"verify"}).out, HasSubstr("stop node 3 and no other, move its data directory"));
+  EXPECT_THAT(Ctl({"verify", "--shard=1"}).out, HasSubstr("(verify all shards"));
+  two_differs = true;
+  const std::string both = Ctl({"verify"}).out;
+  EXPECT_THAT(both, HasSubstr("shard 2 has no majority that agrees without node 3"));
+  EXPECT_THAT(both, HasSubstr("shard 1 has no majority that agrees without node 2"));
 }
 
 TEST_F(DataCommands, VerifyTellsWhatItCouldNotCheck) {

@@ -110,6 +110,8 @@ TEST(JsonLines, ReadsWhatPeopleWrite) {
 }
 
 TEST(JsonLines, SaysWhatIsWrong) {
+  const std::string one = R"({"key":"a","value":"1"})";
+  EXPECT_THAT(ErrorOf(kJson, one + '\0' + one), HasSubstr("has a zero byte"));
   EXPECT_THAT(ErrorOf(kJson, "{\"key\": \"secret"), HasSubstr("is not JSON from byte "));
   EXPECT_THAT(ErrorOf(kJson, "{\"key\": \"secret"), Not(HasSubstr("secret")));
   EXPECT_THAT(ErrorOf(kJson, "{\"key\":\"\xff\",\"value\":\"\"}"), HasSubstr("is not JSON"));

@@ -370,6 +370,7 @@ Result<ShardRecoveryView> Client::RecoverShard(std::uint32_t shard, std::uint32_
   ShardRecoveryView answer = found->second;
   if (options.accept_loss) answer.refused.clear();
   if (options.dry_run) return answer;
+  if (impl_->cluster.unreadable_shard == shard) return Status(Code::kCorruption, "a bad block");
   impl_->cluster.recovered.emplace_back(shard, node, options.accept_loss);
   return answer;
 }

@@ -52,6 +52,8 @@ struct MemoryCluster {
   std::uint64_t verify_index = 200;
   /// What a recovery of a shard is answered, by the node that is asked; the others are down.
   std::map<std::uint32_t, ShardRecoveryView> recoveries;
+  /// Its recovery fails, though a dry run passes.
+  std::optional<std::uint32_t> unreadable_shard;
   /// Those that were no dry run: shard, node, whether the loss was accepted.
   std::vector<std::tuple<std::uint32_t, std::uint32_t, bool>> recovered;
   /// Shard and node.

@@ -116,6 +116,20 @@ TEST_F(Recover, AllLostTakesEveryShardWithoutAPrimary) {
   EXPECT_THAT(cluster_->recovered, ElementsAre(std::tuple(1U, 3U, false)));
 }
 
+TEST_F(Recover, AllLostGoesOnBehindAShardThatFails) {
+  for (auto& [node, status] : cluster_->nodes) {
+    for (ReplicaView& replica : status.replicas)
+      replica.serving = replica.serving && replica.shard == 0;
+  }
+  cluster_->unreadable_shard = 2;
+  const Outcome outcome = Ctl({"recover", "--all-lost", "--yes", "--format=json"});
+  EXPECT_EQ(outcome.code, 1);
+  EXPECT_THAT(outcome.err, HasSubstr("recover of shard 2"));
+  EXPECT_THAT(cluster_->recovered,
+              ElementsAre(std::tuple(1U, 3U, false), std::tuple(3U, 3U, false)));
+  EXPECT_EQ(Json::parse(outcome.out).size(), 2U);
+}
+
 TEST_F(Recover, TheMetaGroupIsWholeWithAnOddNumberOfCopies) {
   State().replicas = 4;
   EXPECT_EQ(Ctl({"shard", "meta", "discard-void", "--node=2", "--yes"}).code, 0);

@@ -103,7 +103,8 @@ Status CheckNames(const Json& object, const ChangeKind& kind) {
 
 Status AddChange(std::string_view line, Batch* batch) {
   const Json object = Json::parse(line, nullptr, /*allow_exceptions=*/false);
-  if (!object.is_object())
+  // The parser takes a zero byte for the end.
+  if (!object.is_object() || line.find('\0') != line.npos)
     return BadChange("is no JSON object, such as {\"put\": \"a\", \"value\": \"1\"}");
   const ChangeKind* found = nullptr;
   std::string sort_key;

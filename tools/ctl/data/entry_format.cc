@@ -92,6 +92,9 @@ Result<Entry> ParseTsv(EntryFormat format, std::string_view line) {
 
 /// kInvalidArgument, too, where one object has a field twice: which of the two is meant?
 Result<Json> ParseJson(std::string_view line) {
+  // The parser takes it for the end, and would drop what follows.
+  if (line.find('\0') != line.npos)
+    return Wrong("has a zero byte (one object a line; in a string write \\u0000)");
   std::set<std::string> names;
   bool twice = false;
   const auto see = [&](int depth, Json::parse_event_t event, const Json& parsed) {

@@ -1,6 +1,7 @@
 #include "tools/ctl/data/export.h"
 
 #include <algorithm>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
@@ -90,23 +91,31 @@ Status ExportAll(Client& client, const Sink& sink) {
   return sink.output->Finish();
 }
 
+struct Copy {
+  std::uint32_t node = 0;
+  std::uint64_t applied = 0;
+  /// Entries of its log that no primary is there to commit. After a start, all since the last
+  /// flush.
+  std::uint64_t stranded = 0;
+};
+
 /// The copies of a shard that answer, the one that has applied the most first.
-std::vector<std::uint32_t> CopiesOf(const survey::Survey& survey, std::uint32_t shard) {
-  std::vector<std::pair<std::uint64_t, std::uint32_t>> copies;
+std::vector<Copy> CopiesOf(const survey::Survey& survey, std::uint32_t shard) {
+  const bool is_led = survey.shards.at(shard).primary != 0;
+  std::vector<Copy> copies;
   for (const survey::NodeReport& report : survey.nodes) {
     if (!report.status) continue;
     for (const ReplicaView& replica : report.status->replicas) {
-      if (replica.shard == shard) copies.emplace_back(replica.applied, report.node.id);
+      if (replica.shard != shard) continue;
+      const std::uint64_t unapplied = replica.last - std::min(replica.last, replica.applied);
+      copies.push_back({report.node.id, replica.applied, is_led ? 0 : unapplied});
     }
   }
-  std::stable_sort(copies.begin(), copies.end(),
-                   [](const auto& a, const auto& b) { return a.first > b.first; });
-  std::vector<std::uint32_t> nodes;
-  for (const auto& [applied, node] : copies) nodes.push_back(node);
-  return nodes;
+  std::ranges::stable_sort(copies, std::greater(), &Copy::applied);
+  return copies;
 }
 
-/// Which node each shard was read from, and why the others were not.
+/// Which node each shard was read from, and why others were not, or not whole.
 struct Sources {
   std::map<std::uint32_t, std::vector<std::string>> shards_of;
   std::string missing;
@@ -118,10 +127,11 @@ struct Sources {
 
 /// One shard from one copy. Once a line of it is written another copy is no help.
 Status WriteShard(Client& client, std::uint32_t shard, std::uint32_t shards,
-                  const std::vector<std::uint32_t>& nodes, const Sink& sink, Sources* sources) {
+                  const std::vector<Copy>& copies, const Sink& sink, Sources* sources) {
   Status why(Code::kUnavailable, "no node that answers has a copy");
   const std::string end = ScanAllPosition(shard + 1, shards);
-  for (const std::uint32_t node : nodes) {
+  for (const Copy& copy : copies) {
+    const std::uint32_t node = copy.node;
     Result<ScanAllPage> page = sink.Await(Fetch(client, ScanAllPosition(shard, shards), node));
     if (page.status().code() == Code::kCancelled) return page.status();
     if (!page.ok()) {
@@ -139,6 +149,10 @@ Status WriteShard(Client& client, std::uint32_t shard, std::uint32_t shards,
       }
     }
     sources->shards_of[node].push_back(std::to_string(shard));
+    if (copy.stranded > 0) {
+      sources->Miss(shard, "node " + std::to_string(node) + " has " +
+                               cli::CountText(copy.stranded) + " more entries in its log");
+    }
     return {};
   }
   sources->Miss(shard, why.message());
@@ -195,10 +209,12 @@ int RunExport(const cli::CommandLine& line, Client& client, Terminal& terminal) 
   state.elapsed = progress.elapsed();
   terminal.err << "exported " << SummaryLine(state) << "\n";
   if (sources.missing.empty()) return cli::kDone;
-  return cli::Fail(terminal.err, "export",
-                   {Code::kUnavailable,
-                    "not all shards are in the file" + (path == "-" ? "" : " " + output->path()) +
-                        ": " + sources.missing + " (start more nodes, and export again)"});
+  return cli::Fail(
+      terminal.err, "export",
+      {Code::kUnavailable,
+       "not all shards are whole in the file" + (path == "-" ? "" : " " + output->path()) + ": " +
+           sources.missing +
+           " (start more nodes, or see ringfortctl recover --help; then export again)"});
 }
 
 }  // namespace ringfort::ctl

@@ -250,6 +250,11 @@ int RunImport(const cli::CommandLine& line, Client& client, Terminal& terminal) 
     terminal.err << "the lines that are not in the cluster are in "
                  << cli::Printable(rejected.path()) << "\n";
   }
+  if (const std::uint64_t all = counts.bad + counts.failed; kept.ok() && rejected.count() < all) {
+    terminal.err << "warning: " << cli::CountText(all - rejected.count())
+                 << " of the lines that are not in the cluster are too long to be kept: only the "
+                    "input has them\n";
+  }
   if (!status.ok()) return cli::Fail(terminal.err, what, status);
   if (counts.bad + counts.failed == 0) return cli::kDone;
   return cli::Fail(

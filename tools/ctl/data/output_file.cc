@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <memory>
 #include <utility>
 
@@ -24,6 +25,18 @@ std::string Behind(const std::string& path) {
   const std::unique_ptr<char, decltype(&std::free)> real(::realpath(path.c_str(), nullptr),
                                                          &std::free);
   return real != nullptr ? std::string(real.get()) : path;
+}
+
+/// Else a new name may not outlast a loss of power. False, with errno, where that fails. A
+/// directory that may only be written to cannot be opened, and some cannot be synced.
+bool SyncDirectoryOf(const std::string& path) {
+  const std::filesystem::path directory = std::filesystem::path(path).remove_filename() / ".";
+  const int file = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (file < 0) return errno == EACCES;
+  const int error = ::fsync(file) == 0 ? 0 : errno;
+  ::close(file);
+  errno = error;
+  return error == 0 || error == EINVAL || error == EROFS;
 }
 
 }  // namespace
@@ -106,7 +119,9 @@ Status OutputFile::Finish() {
     return Error("cannot be renamed", errno);
   }
   ::close(std::exchange(file_, -1));
-  return Status::Ok();
+  if (partial_path_.empty() || SyncDirectoryOf(path_)) return Status::Ok();
+  partial_path_.clear();
+  return Error("is written, but its directory cannot be synced", errno);
 }
 
 }  // namespace ringfort::ctl

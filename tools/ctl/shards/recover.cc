@@ -236,17 +236,27 @@ int RunRecoverLost(const cli::CommandLine& line, Client& client, Terminal& termi
   std::vector<std::string> failed;
   for (const survey::ShardReport& shard : survey->shards) {
     if (shard.primary != 0) continue;
+    // One shard that fails, perhaps each time, must not keep those behind it down.
+    const auto give_up = [&](const Status& why) {
+      FailChange(terminal, what + " of shard " + std::to_string(shard.id), why);
+      failed.push_back(std::to_string(shard.id));
+    };
     Result<Prospect> prospect =
         Look(client, survey->map, shard.id, std::nullopt, {.timeout = AskTimeout(line)});
-    if (!prospect.ok()) return cli::Fail(terminal.err, what, prospect.status());
+    if (!prospect.ok()) {
+      give_up(prospect.status());
+      continue;
+    }
     if (prospect->found.can_have_primary) continue;  // It is about to elect one.
     const bool possible = prospect->node != 0 && prospect->found.refused.empty();
     lost += possible ? 1 : 0;
     if (possible && does) {
       Result<ShardRecoveryView> done =
           client.RecoverShard(shard.id, prospect->node, {.timeout = kCopyMax});
-      if (!done.ok())
-        return FailChange(terminal, what + " of shard " + std::to_string(shard.id), done.status());
+      if (!done.ok()) {
+        give_up(done.status());
+        continue;
+      }
       prospect->found = *std::move(done);
     }
     if (!possible) failed.push_back(std::to_string(shard.id));
@@ -274,7 +284,7 @@ int RunRecoverLost(const cli::CommandLine& line, Client& client, Terminal& termi
   return cli::Fail(terminal.err, what,
                    {Code::kConditionFailed, ShardNames(failed) + " without a primary " +
                                                 (failed.size() == 1 ? "was" : "were") +
-                                                " left as before (the lines above say why)"});
+                                                " not recovered (the lines above say why)"});
 }
 
 namespace {

@@ -30,12 +30,6 @@ std::string NodesText(const std::vector<std::uint32_t>& nodes) {
   return text;
 }
 
-std::string Rebuild(std::uint32_t node) {
-  const std::string name = "node " + std::to_string(node);
-  return " (stop " + name + " and no other, move its data directory away and start it again 10 s" +
-         " later: it is filled from the others)";
-}
-
 bool HasSum(const survey::ShardReplica& replica, std::uint64_t index) {
   return replica.view && replica.view->sum && replica.view->sum->index >= index;
 }
@@ -50,6 +44,31 @@ std::uint64_t NewestIndex(const survey::ShardReport& shard, std::uint64_t index)
 
 std::string Prefix(std::uint32_t shard) {
   return "shard " + std::to_string(shard) + ": ";
+}
+
+std::string Differs(const ShardVerdict& verdict, std::uint32_t node) {
+  return Prefix(verdict.shard) + "node " + std::to_string(node) + " holds other data than " +
+         NodesText(verdict.equal) + " at index " + std::to_string(verdict.index);
+}
+
+/// To fill a node anew takes all its copies away: each shard must have a majority without it.
+std::string Advice(const survey::Survey& survey, const std::vector<ShardVerdict>& verdicts,
+                   std::uint32_t node) {
+  if (verdicts.size() < survey.shards.size()) return " (verify all shards: that says what to do)";
+  const std::string name = "node " + std::to_string(node);
+  for (const ShardVerdict& verdict : verdicts) {
+    const auto& replicas = survey.shards.at(verdict.shard).replicas;
+    const auto others = static_cast<std::size_t>(std::ranges::count_if(
+        verdict.equal, [node](std::uint32_t other) { return other != node; }));
+    if (2 * others > replicas.size() ||
+        std::ranges::count(replicas, node, &survey::ShardReplica::node) == 0) {
+      continue;
+    }
+    return " (keep its data directory: shard " + std::to_string(verdict.shard) +
+           " has no majority that agrees without " + name + "; see to that first, or report it)";
+  }
+  return " (stop " + name + " and no other, move its data directory away and start it again 10 s" +
+         " later: it is filled from the others)";
 }
 
 Json VerdictsJson(const std::vector<ShardVerdict>& verdicts) {
@@ -95,10 +114,13 @@ ShardVerdict Compare(const survey::ShardReport& shard, std::uint64_t index) {
   for (const auto& [sum, nodes] : nodes_by_sum) {
     if (nodes == verdict.equal) continue;
     for (const std::uint32_t node : nodes) {
-      add("node " + std::to_string(node) + " holds other data than " + NodesText(verdict.equal) +
-          " at index " + std::to_string(verdict.index) +
-          (majority ? Rebuild(node)
-                    : " (no majority agrees: keep the data directories of all, and report it)"));
+      if (majority) {
+        verdict.outvoted.push_back(node);
+      } else {
+        verdict.troubles.push_back(
+            Differs(verdict, node) +
+            " (no majority agrees: keep the data directories of all, and report it)");
+      }
     }
   }
   return verdict;
@@ -231,10 +253,13 @@ int RunVerify(const cli::CommandLine& line, Client& client, Terminal& terminal) 
     shards = {static_cast<std::uint32_t>(shard)};
   }
   Verifier verifier(client, *before, line.Duration("timeout"), line.Duration("wait"), terminal);
-  const std::vector<ShardVerdict> verdicts = verifier.Run(std::move(shards));
+  std::vector<ShardVerdict> verdicts = verifier.Run(std::move(shards));
   std::uint64_t entries = 0;
   std::size_t troubled = 0;
-  for (const ShardVerdict& verdict : verdicts) {
+  for (ShardVerdict& verdict : verdicts) {
+    for (const std::uint32_t node : verdict.outvoted) {
+      verdict.troubles.push_back(Differs(verdict, node) + Advice(*before, verdicts, node));
+    }
     entries += verdict.entries;
     if (!verdict.troubles.empty()) ++troubled;
   }

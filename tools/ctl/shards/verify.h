@@ -24,7 +24,9 @@ struct ShardVerdict {
   std::uint64_t entries = 0;
   /// The nodes whose replicas hold equal data: those of most replicas.
   std::vector<std::uint32_t> equal = {};
-  /// One line each: replicas that differ, are damaged or could not be asked, and what to do.
+  /// The nodes that hold other data than a majority. What to do depends on their other shards.
+  std::vector<std::uint32_t> outvoted = {};
+  /// One line each: other replicas that differ, are damaged or could not be asked, and what to do.
   std::vector<std::string> troubles = {};
 };
 
