@@ -21,7 +21,7 @@ groups:
           summary: "a shard led by {{ $labels.instance }} commits nothing"
           runbook: "A majority does not acknowledge. Look at the other nodes' disks and at the network between them."
       - alert: RingfortDiskFull
-        expr: ringfort_disk_free_bytes < ringfort_disk_reserve_bytes
+        expr: ringfort_disk_full > 0
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} refuses puts: its disk is full"

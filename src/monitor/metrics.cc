@@ -295,6 +295,10 @@ void AddNode(const proto::NodeStatus& status, Families* out) {
              static_cast<double>(status.disk_free_bytes()));
   out->Gauge("ringfort_disk_reserve_bytes", "With less than this free the node refuses puts.",
              static_cast<double>(status.disk_reserve_bytes()));
+  out->Gauge("ringfort_disk_full",
+             "1: the node refuses puts for lack of bytes or inodes, until it has a quarter more "
+             "than its reserve.",
+             status.disk_room() == proto::NodeStatus::ENOUGH ? 0 : 1);
   out->Gauge("ringfort_log_size_bytes", "Segments of the replicated log on disk.",
              static_cast<double>(status.log_bytes()));
 }

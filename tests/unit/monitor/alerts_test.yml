@@ -7,7 +7,8 @@ tests:
       - {series: 'up{job="ringfort", instance="a"}', values: '1 1 0x20'}
       - {series: 'ringfort_replicas_without_primary{instance="a"}', values: '0 0 3x20'}
       - {series: 'ringfort_commit_wait_seconds{instance="a"}', values: '0 6x20'}
-      - {series: 'ringfort_disk_free_bytes{instance="a"}', values: '500x20'}
+      - {series: 'ringfort_disk_free_bytes{instance="a"}', values: '1100x20'}  # Not yet enough to take puts again.
+      - {series: 'ringfort_disk_full{instance="a"}', values: '1x20'}
       - {series: 'ringfort_disk_reserve_bytes{instance="a"}', values: '1000x20'}
     alert_rule_test:
       - {eval_time: 40s, alertname: RingfortNodeDown}

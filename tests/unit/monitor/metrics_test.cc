@@ -20,6 +20,7 @@ proto::NodeStatus SomeStatus() {
   proto::NodeStatus status;
   status.set_version("1.2.3");
   status.set_uptime_ms(1500);
+  status.set_disk_room(proto::NodeStatus::FULL);
   const auto count = [&status](const std::string& name, std::uint64_t value) {
     proto::Counter* counter = status.add_counters();
     counter->set_name(name);
@@ -150,6 +151,7 @@ TEST(Metrics, AreSummedUpOverReplicas) {
   const std::string text = Text(/*by_shard=*/false);
   EXPECT_TRUE(HasLine(text, R"(ringfort_replicas{role="primary"} 1)"));
   EXPECT_TRUE(HasLine(text, "ringfort_replicas_damaged 1"));
+  EXPECT_TRUE(HasLine(text, "ringfort_disk_full 1"));
   EXPECT_TRUE(HasLine(text, "ringfort_replicas_without_primary 1"));
   EXPECT_TRUE(HasLine(text, "ringfort_follower_lag_entries 4"));
   EXPECT_TRUE(HasLine(text, "ringfort_unapplied_entries 2"));
