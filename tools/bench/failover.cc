@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tools/bench/cluster_script.h"
+#include "tools/bench/histogram.h"
 #include "tools/bench/probe.h"
 #include "tools/bench/write_probe.h"
 #include "tools/cli/cluster_flags.h"
@@ -41,6 +42,14 @@ std::pair<std::uint32_t, std::size_t> BusiestNode(const survey::Survey& survey) 
   return busiest;
 }
 
+/// Which start of the node answered; 0: none.
+std::uint64_t BootOf(const survey::Survey& survey, std::uint32_t node) {
+  for (const survey::NodeReport& report : survey.nodes) {
+    if (report.node.id == node && report.status) return report.status->boot;
+  }
+  return 0;
+}
+
 /// Waits until all is well, kills, waits until every shard takes writes, and starts the node again.
 Result<Kill> KillOnce(const std::string& script, Client& client, WriteProbe& probe,
                       const cli::Interrupt& interrupt) {
@@ -70,13 +79,12 @@ Result<Kill> KillOnce(const std::string& script, Client& client, WriteProbe& pro
   kill.gap_ms = std::chrono::duration<double, std::milli>(*gap).count();
   const Result<survey::Survey> after = survey::Wait(client, kCatchUpLimit, survey::MissingReplicas);
   if (!after.ok()) return after.status();
+  if (BootOf(*after, kill.node) == BootOf(*before, kill.node)) {
+    return Status(Code::kInvalidArgument,
+                  "node " + std::to_string(kill.node) +
+                      " was not killed (give a --cluster-script for the cluster of --seeds)");
+  }
   return kill;
-}
-
-/// The smallest gap that at least `part` of the kills do not exceed.
-double Percentile(const std::vector<double>& sorted, double part) {
-  const auto rank = static_cast<std::size_t>(part * static_cast<double>(sorted.size()));
-  return sorted[std::min(rank, sorted.size() - 1)];
 }
 
 void Print(const cli::CommandLine& line, const std::vector<Kill>& kills,
@@ -125,6 +133,7 @@ int RunFailover(const cli::CommandLine& line) {
   while (kills.empty() || (kills.size() < wanted && interrupt.Wait({}))) {
     const Result<Kill> kill = KillOnce(line.Text("cluster-script"), *client, probe, interrupt);
     if (!kill.ok()) {
+      if (!kills.empty() && kill.status().code() == Code::kCancelled) break;
       return cli::Fail(std::cerr, "failover: kill " + std::to_string(kills.size() + 1),
                        kill.status());
     }

@@ -5,6 +5,19 @@
 #include <cmath>
 
 namespace ringfort::bench {
+namespace {
+
+/// From 1.
+std::uint64_t RankOf(double part, std::uint64_t count) {
+  return std::max<std::uint64_t>(
+      1, static_cast<std::uint64_t>(std::ceil(part * static_cast<double>(count))));
+}
+
+}  // namespace
+
+double Percentile(const std::vector<double>& sorted, double part) {
+  return sorted.at(RankOf(part, sorted.size()) - 1);
+}
 
 std::size_t Histogram::BucketOf(std::uint64_t value) {
   constexpr std::uint64_t kHalf = std::uint64_t{1} << (kSubBits - 1);
@@ -40,8 +53,7 @@ void Histogram::Add(const Histogram& other) {
 
 std::chrono::nanoseconds Histogram::Percentile(double part) const {
   if (count_ == 0) return std::chrono::nanoseconds(0);
-  const auto wanted = std::max<std::uint64_t>(
-      1, static_cast<std::uint64_t>(std::ceil(part * static_cast<double>(count_))));
+  const std::uint64_t wanted = RankOf(part, count_);
   std::uint64_t seen = 0;
   for (std::size_t i = 0; i < buckets_.size(); ++i) {
     seen += buckets_[i];

@@ -8,6 +8,10 @@
 
 namespace ringfort::bench {
 
+/// The smallest sample that at least `part` (0 to 1) of `sorted` do not exceed (nearest rank).
+/// There is at least one.
+double Percentile(const std::vector<double>& sorted, double part);
+
 /// Not thread-safe: one for each thread, then Add.
 class Histogram {
  public:

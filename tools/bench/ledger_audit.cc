@@ -1,7 +1,7 @@
 #include "tools/bench/ledger_audit.h"
 
-#include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace ringfort::bench {
@@ -29,13 +29,26 @@ void AuditOne(const LedgerKey& account, Result<Found> answer, LedgerAudit* audit
 
 LedgerAudit Audit(Client& client, const std::vector<LedgerKey>& accounts) {
   LedgerAudit audit;
-  for (std::size_t first = 0; first < accounts.size(); first += kReadsAtOnce) {
-    const std::size_t last = std::min(first + kReadsAtOnce, accounts.size());
+  std::set<std::uint32_t> silent_shards;
+  for (auto next = accounts.begin(); next != accounts.end();) {
+    std::vector<const LedgerKey*> asked;
     std::vector<Key> keys;
-    for (std::size_t i = first; i < last; ++i) keys.emplace_back(accounts[i].key);
+    for (; next != accounts.end() && keys.size() < kReadsAtOnce; ++next) {
+      if (silent_shards.contains(client.ShardOf(next->key))) {
+        ++audit.unread;
+        continue;
+      }
+      asked.push_back(&*next);
+      keys.emplace_back(next->key);
+    }
+    if (keys.empty()) break;
     std::vector<Result<Found>> answers = client.MultiGet(keys);
-    for (std::size_t i = first; i < last; ++i) {
-      AuditOne(accounts[i], std::move(answers[i - first]), &audit);
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      const Code code = answers[i].status().code();
+      if (code == Code::kDeadlineExceeded || code == Code::kUnavailable) {
+        silent_shards.insert(client.ShardOf(asked[i]->key));
+      }
+      AuditOne(*asked[i], std::move(answers[i]), &audit);
     }
   }
   return audit;

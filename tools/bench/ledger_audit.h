@@ -20,6 +20,7 @@ struct LedgerAudit {
   std::vector<std::string> violations;
 };
 
+/// A shard that lets a read time out is not asked again: its other keys count as unread.
 LedgerAudit Audit(Client& client, const std::vector<LedgerKey>& accounts);
 
 }  // namespace ringfort::bench

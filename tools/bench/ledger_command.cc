@@ -122,6 +122,12 @@ int End(const cli::CommandLine& line, const Account& account) {
                                 " promises are broken (a bug in Ringfort: keep the nodes'"
                                 " data and logs, and report it)"});
   }
+  if (std::ranges::none_of(account.keys, [](const LedgerKey& key) { return key.acked > 0; })) {
+    return cli::Fail(std::cerr, line.command(),
+                     {Code::kUnavailable,
+                      "no write was acknowledged, so nothing is shown (look at ringfortctl status,"
+                      " then run ledger again)"});
+  }
   if (account.unread == 0) return cli::kDone;
   return cli::Fail(
       std::cerr, line.command(),

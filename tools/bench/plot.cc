@@ -59,9 +59,17 @@ void DrawChart(double top, const std::vector<Series>& all, const std::vector<Plo
   for (const Series& series : all) {
     DrawText(legend, top - 10, std::string("fill:") + series.colour, series.name, out);
     legend += 140;
-    out << "<polyline fill='none' stroke-width='2' stroke='" << series.colour << "' points='";
+    out << "<path class='series' fill='none' stroke-width='2' stroke-linecap='round' stroke='"
+        << series.colour << "' d='";
+    bool begun = false;
     for (const PlotPoint& point : points) {
-      out << x(point.seconds) << "," << y(point.*series.value) << " ";
+      // Where nothing was answered there is no latency: 0 would look like the best of the run.
+      const bool known = point.per_second > 0 || series.value == &PlotPoint::per_second;
+      if (known) {
+        out << (begun ? "L" : "M") << x(point.seconds) << "," << y(point.*series.value)
+            << (begun ? "" : "h0");  // A point alone is a dot.
+      }
+      begun = known;
     }
     out << "'/>\n";
   }

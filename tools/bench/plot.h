@@ -14,7 +14,8 @@ struct PlotPoint {
   double p99_ms = 0;
 };
 
-/// An SVG of rate and latency over time; all axes begin at 0. `title` holds no markup. Pure.
+/// An SVG of rate and latency over time; all axes begin at 0. The lines of latency break where the
+/// rate is 0. `title` holds no markup. Pure.
 std::string PlotSvg(const std::string& title, const std::vector<PlotPoint>& points);
 
 }  // namespace ringfort::bench

@@ -26,7 +26,7 @@ WriteProbe::WriteProbe(Client& client, std::vector<std::string> keys,
       on_write_(std::move(on_write)),
       start_(Clock::now()) {
   for (std::size_t shard = 0; shard < keys_.size(); ++shard) {
-    shards_.push_back({.gaps = GapTracker(start_), .newest_begin = {}});
+    shards_.push_back({.gaps = GapTracker(start_), .newest_begin = {}, .newest_end = {}});
     due_.push({start_, shard});
   }
   driver_ = std::thread([this] { Drive(); });
@@ -66,6 +66,7 @@ void WriteProbe::OnAnswer(std::size_t index, Clock::time_point begin, const Stat
   if (on_write_) on_write_(index, begin, status.ok());
   const std::lock_guard lock(mutex_);
   Shard& shard = shards_[index];
+  shard.newest_end = now;
   if (status.ok()) {
     ++shard.writes;
     shard.newest_begin = begin;
@@ -106,16 +107,18 @@ Result<WriteProbe::Clock::duration> WriteProbe::Recovered(Clock::time_point sinc
 }
 
 std::vector<ShardProbe> WriteProbe::Stop() {
+  const Clock::time_point stopped = Clock::now();
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
     changed_.notify_all();
   }
   driver_.join();
-  const Clock::time_point now = Clock::now();
   std::vector<ShardProbe> probes;
   for (const Shard& shard : shards_) {
-    probes.push_back({shard.writes, shard.failed, shard.gaps.longest(now)});
+    // The wait for another shard's last answer is no gap of this one.
+    const Clock::time_point end = std::max(stopped, shard.newest_end);
+    probes.push_back({shard.writes, shard.failed, shard.gaps.longest(end)});
   }
   return probes;
 }

@@ -65,6 +65,8 @@ class WriteProbe {
     std::uint64_t failed = 0;
     /// When the newest successful write began.
     Clock::time_point newest_begin;
+    /// When the newest write ended, well or not.
+    Clock::time_point newest_end;
   };
   using Due = std::pair<Clock::time_point, std::size_t>;
 

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "tools/bench/histogram.h"
 #include "tools/chaos/failover.h"
 #include "tools/chaos/run_command.h"
 #include "tools/cli/errors.h"
@@ -18,10 +19,6 @@ namespace ringfort::chaos {
 namespace {
 
 void PrintCosts(const cli::CommandLine& line, const std::vector<FailoverCost>& costs) {
-  const auto rank = [](const std::vector<double>& sorted, double part) {
-    return sorted[std::min(sorted.size() - 1,
-                           static_cast<std::size_t>(part * static_cast<double>(sorted.size())))];
-  };
   nlohmann::ordered_json json = {
       {"definition",
        "the longest time, of any shard, from the end of its last successful write before the event "
@@ -30,8 +27,8 @@ void PrintCosts(const cli::CommandLine& line, const std::vector<FailoverCost>& c
   for (const FailoverCost& cost : costs) {
     json["kinds"].push_back({{"name", cost.kind},
                              {"times", cost.gaps_ms.size()},
-                             {"median_ms", rank(cost.gaps_ms, 0.5)},
-                             {"p99_ms", rank(cost.gaps_ms, 0.99)},
+                             {"median_ms", bench::Percentile(cost.gaps_ms, 0.5)},
+                             {"p99_ms", bench::Percentile(cost.gaps_ms, 0.99)},
                              {"max_ms", cost.gaps_ms.back()},
                              {"write_p99_ms", cost.write_p99_ms},
                              {"failed_writes", cost.failed}});

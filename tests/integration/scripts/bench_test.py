@@ -33,7 +33,7 @@ class BenchTest(unittest.TestCase):
             ran = cluster.Bench("scan", *SHORT, "--distribution=zipfian", "--key_bytes=300", f"--plot={plot}")
             self.assertEqual((ran["values_checked"], ran["values_wrong"]), (ran["answered"], 0))
             self.assertEqual([node for node, cpu in ran["cpu_seconds_per_million"]["nodes"].items() if cpu > 0], ["1", "2", "3"])
-            self.assertEqual(len(xml.etree.ElementTree.parse(plot).findall("{*}polyline")), 3)
+            self.assertEqual(len(xml.etree.ElementTree.parse(plot).findall("{*}path[@class='series']")), 3)
             self.assertFails(cluster, "give another --plot", "put", f"--plot={plot}/below-a-file.svg")
 
             self.assertFails(cluster, "no request succeeded", "get", "--phase=run")
@@ -72,6 +72,36 @@ class BenchTest(unittest.TestCase):
             with self.assertRaises(subprocess.CalledProcessError) as failed:
                 cluster.Bench("ledger", "--seconds=300ms", f"--file={file}/below-a-file")
             self.assertEqual(json.loads(failed.exception.stdout)["violations"], [])
+
+    def test_what_shows_nothing_does_not_pass(self):
+        with Cluster(shards=4) as cluster:
+            file = cluster.home / "ledger.txt"
+            cluster.Bench("ledger", "--seconds=1s", f"--file={file}")
+            file.write_text(file.read_text().splitlines(keepends=True)[0])
+            for why, words in (("no write was acknowledged", ["ledger-check", f"--file={file}"]),
+                               ("was not killed", ["failover", "--kills=1", "--cluster-script=/bin/true"])):
+                with self.assertRaises(subprocess.CalledProcessError) as failed:
+                    cluster.Bench(*words)
+                self.assertIn(why, failed.exception.stderr)
+
+    def test_a_shard_that_is_down_does_not_count_for_the_others(self):
+        cluster = Cluster(shards=16)
+        cluster.config.write_text(cluster.config.read_text().replace("replicas: 3", "replicas: 1"))
+        with cluster:
+            file = cluster.home / "ledger.txt"
+            cluster.Bench("ledger", "--seconds=300ms", f"--file={file}")
+            with file.open("a") as more:
+                more.writelines(f"never-written/{i} 0 0 0\n" for i in range(50_000))
+            cluster.Do("pause", "3")
+            with self.assertRaises(subprocess.CalledProcessError) as failed:
+                cluster.Bench("probe", "--seconds=300ms", "--timeout=4s")
+            shards = json.loads(failed.exception.stdout)["shards"]
+            self.assertEqual({(shard["writes"] > 0, shard["longest_ms"] < 3000) for shard in shards}, {(True, True), (False, False)})
+            began = time.monotonic()
+            with self.assertRaises(subprocess.CalledProcessError) as failed:
+                cluster.Bench("ledger-check", f"--file={file}", "--timeout=1s")
+            self.assertIn("keys could not be read", failed.exception.stderr)
+            self.assertLess(time.monotonic() - began, 60)  # A timeout for each batch of reads would be 200 s.
 
     def test_a_frozen_client_was_at_work(self):
         with Cluster(shards=4, secure=True) as cluster, floods.Frozen(cluster, cluster.Client("greedy"), "get"):

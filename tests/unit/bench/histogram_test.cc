@@ -61,5 +61,14 @@ TEST(Histogram, IsWithinOnePercentOfSortedSamples) {
   }
 }
 
+TEST(Percentile, OfAHundredSamplesIsNotTheLargest) {
+  std::vector<double> sorted;
+  for (int i = 1; i <= 100; ++i) sorted.push_back(i);
+  EXPECT_EQ(Percentile(sorted, 0), 1);
+  EXPECT_EQ(Percentile(sorted, 0.5), 50);
+  EXPECT_EQ(Percentile(sorted, 0.99), 99);
+  EXPECT_EQ(Percentile(sorted, 1), 100);
+}
+
 }  // namespace
 }  // namespace ringfort::bench
