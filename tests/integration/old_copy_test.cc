@@ -151,11 +151,15 @@ TEST_F(OldCopies, TheCopyThatIsLeftIsExported) {
                return replica.applied == replica.last;
              });
     };
-    ASSERT_TRUE(
-        Eventually(seconds(60), [&] { return cluster_.CaughtUp(client) && has_applied_all(); }));
+    ASSERT_TRUE(Eventually(seconds(60), [&] {
+      if (!cluster_.CaughtUp(client)) return false;
+      // First: an election after the look would leave an entry that is never committed.
+      for (const std::uint32_t node : {1U, 2U}) cluster_.Pause(node);
+      if (has_applied_all()) return true;
+      for (const std::uint32_t node : {1U, 2U}) cluster_.Resume(node);
+      return false;
+    }));
   }
-  // At once: an election in between would leave an entry that is never committed.
-  for (const std::uint32_t node : {1U, 2U}) cluster_.Pause(node);
   for (const std::uint32_t node : {1U, 2U}) {
     cluster_.Kill(node);
     fs::remove_all(cluster_.data_dir(node));

@@ -281,10 +281,11 @@ int RunRecoverLost(const cli::CommandLine& line, Client& client, Terminal& termi
                      NeedsYes("be sure that the other copies are gone for good, then say --yes"));
   }
   if (failed.empty()) return cli::kDone;
-  return cli::Fail(terminal.err, what,
-                   {Code::kConditionFailed, ShardNames(failed) + " without a primary " +
-                                                (failed.size() == 1 ? "was" : "were") +
-                                                " not recovered (the lines above say why)"});
+  return cli::Fail(
+      terminal.err, what,
+      {Code::kConditionFailed, ShardNames(failed) + " without a primary " +
+                                   (failed.size() == 1 ? "was" : "were") +
+                                   " not recovered, as far as is known (the lines above say why)"});
 }
 
 namespace {

@@ -65,7 +65,9 @@ std::string Advice(const survey::Survey& survey, const std::vector<ShardVerdict>
       continue;
     }
     return " (keep its data directory: shard " + std::to_string(verdict.shard) +
-           " has no majority that agrees without " + name + "; see to that first, or report it)";
+           (verdict.equal.empty() ? " was not checked"
+                                  : " has no majority that agrees without " + name) +
+           "; see to that first, or report it)";
   }
   return " (stop " + name + " and no other, move its data directory away and start it again 10 s" +
          " later: it is filled from the others)";
