@@ -49,36 +49,32 @@ void SetTarget(ring::ClusterMap* map, ShardId shard, Nodes to) {
   move->second.to = std::move(to);
 }
 
-// Not who is lost before it has its copy: that move would never end. Then whom it was to replace
-// stays.
+// Not who is lost before it has its copy: that move would never end.
 void KeepLost(const ring::ClusterMap& map, ShardId shard, const MoveStages& stages,
               const Nodes& from, std::size_t wanted, Nodes* to) {
-  const Nodes& place = map.PlaceOf(shard);
-  const auto keep = [&](const Nodes& nodes, std::size_t most) {
-    for (const NodeId id : nodes) {
-      if (to->size() >= most) return;
-      const ring::NodeInfo* node = map.FindNode(id);
-      const bool stays = node != nullptr && node->lost && node->state == ring::NodeState::kActive;
-      if (!stays || Contains(*to, id)) continue;
-      if (Contains(place, id) || stages(shard) == MoveStage::kVoters) to->push_back(id);
-    }
-  };
-  keep(from, wanted);
-  keep(place, std::min(wanted, from.size()));
+  for (const NodeId id : from) {
+    if (to->size() >= wanted) return;
+    const ring::NodeInfo* node = map.FindNode(id);
+    const bool stays = node != nullptr && node->lost && node->state == ring::NodeState::kActive;
+    if (!stays || Contains(*to, id)) continue;
+    if (Contains(map.PlaceOf(shard), id) || stages(shard) == MoveStage::kVoters) to->push_back(id);
+  }
 }
 
-// The drain was accepted when there were nodes enough. It goes on when there are again. Who is lost
-// comes last, and only where it was to stay already.
-void KeepDrained(const ring::ClusterMap& map, ShardId shard, std::size_t most, Nodes* to) {
+// These were to leave when there were nodes enough, and do when there are again. Who is lost comes
+// last; who is lost and removed is not taken back.
+void KeepLeaving(const ring::ClusterMap& map, ShardId shard, std::size_t most, Nodes* to) {
   const Nodes& target = map.TargetOf(shard);
   const std::size_t wanted = std::min(most, target.size());
   for (const bool lost : {false, true}) {
     for (const NodeId id : map.PlaceOf(shard)) {
       if (to->size() >= wanted) return;
       const ring::NodeInfo* node = map.FindNode(id);
-      const bool stays = node != nullptr && node->state == ring::NodeState::kDraining &&
-                         node->lost == lost && (!lost || Contains(target, id));
-      if (stays && !Contains(*to, id)) to->push_back(id);
+      if (node == nullptr || node->lost != lost || Contains(*to, id)) continue;
+      const bool stays = node->state == ring::NodeState::kDraining
+                             ? !lost || !node->removing || Contains(target, id)
+                             : lost && node->state == ring::NodeState::kActive;
+      if (stays) to->push_back(id);
     }
   }
 }
@@ -140,10 +136,10 @@ std::vector<Nodes> PlanFrom(const ring::ClusterMap& map, const std::vector<ring:
   std::vector<Nodes> planned = ring::Replan(takers, start, map.replicas);
   for (std::uint32_t shard = 0; shard < start.size(); ++shard) {
     KeepLost(map, ShardId(shard), stages, start[shard], map.replicas, &planned[shard]);
-    if (!accept_fewer_copies) KeepDrained(map, ShardId(shard), map.replicas, &planned[shard]);
+    if (!accept_fewer_copies) KeepLeaving(map, ShardId(shard), map.replicas, &planned[shard]);
   }
   if (!accept_fewer_copies) {
-    KeepDrained(map, map.meta_shard(), std::min(map.replicas, ring::kReplicasDefault), &voters);
+    KeepLeaving(map, map.meta_shard(), std::min(map.replicas, ring::kReplicasDefault), &voters);
   }
   planned.push_back(std::move(voters));
   return planned;

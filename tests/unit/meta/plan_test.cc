@@ -130,6 +130,29 @@ TEST_F(PlanTest, ALostNodeStaysWhereItsSuccessorIsLostToo) {
   }
 }
 
+TEST_F(PlanTest, ADrainedNodeThatIsLostStaysWhereItsSuccessorIsLostToo) {
+  cluster_.state.paused = true;
+  Change(proto::ChangeNode::DRAIN, 3);
+  Lose(3);
+  Lose(4);
+  for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
+    EXPECT_EQ(cluster_.state.map.TargetOf(shard).size(), 3U) << shard;
+  }
+}
+
+TEST_F(PlanTest, FewerCopiesAreNotFilledUpWithALostNode) {
+  cluster_.state.paused = true;
+  Lose(4);
+  for (ring::NodeInfo& node : cluster_.state.map.nodes) {
+    if (node.id == NodeId(3)) node.state = ring::NodeState::kDraining;
+  }
+  Replan(&cluster_.state, cluster_.stages(), /*accept_fewer_copies=*/true);
+  Replan(&cluster_.state, cluster_.stages());
+  for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
+    EXPECT_EQ(cluster_.state.map.TargetOf(shard).size(), 2U) << shard;
+  }
+}
+
 TEST_F(PlanTest, ADeadNodeThatIsRemovedIsNotTakenBackWhenAnotherIsLost) {
   cluster_.state.paused = true;
   Lose(3);
