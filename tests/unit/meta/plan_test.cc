@@ -47,6 +47,11 @@ class PlanTest : public testing::Test {
       EXPECT_EQ(cluster_.shards[i].members.voters.size(), 3U) << i;
     }
   }
+  void ExpectPlannedCopies(std::size_t copies) const {
+    for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
+      EXPECT_EQ(cluster_.state.map.TargetOf(shard).size(), copies) << shard;
+    }
+  }
   // The removal is accepted because three nodes are left. Nothing moves before the loss.
   void RemoveThreeThenLoseFour() {
     cluster_.state.paused = true;
@@ -125,9 +130,7 @@ TEST_F(PlanTest, ALostNodeStaysWhereItsSuccessorIsLostToo) {
   cluster_.state.paused = true;
   Lose(3);
   Lose(4);
-  for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
-    EXPECT_EQ(cluster_.state.map.TargetOf(shard).size(), 3U) << shard;
-  }
+  ExpectPlannedCopies(3);
 }
 
 TEST_F(PlanTest, ADrainedNodeThatIsLostStaysWhereItsSuccessorIsLostToo) {
@@ -135,9 +138,7 @@ TEST_F(PlanTest, ADrainedNodeThatIsLostStaysWhereItsSuccessorIsLostToo) {
   Change(proto::ChangeNode::DRAIN, 3);
   Lose(3);
   Lose(4);
-  for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
-    EXPECT_EQ(cluster_.state.map.TargetOf(shard).size(), 3U) << shard;
-  }
+  ExpectPlannedCopies(3);
 }
 
 TEST_F(PlanTest, FewerCopiesAreNotFilledUpWithALostNode) {
@@ -148,9 +149,7 @@ TEST_F(PlanTest, FewerCopiesAreNotFilledUpWithALostNode) {
   }
   Replan(&cluster_.state, cluster_.stages(), /*accept_fewer_copies=*/true);
   Replan(&cluster_.state, cluster_.stages());
-  for (ShardId shard; shard <= cluster_.state.map.meta_shard(); ++shard) {
-    EXPECT_EQ(cluster_.state.map.TargetOf(shard).size(), 2U) << shard;
-  }
+  ExpectPlannedCopies(2);
 }
 
 TEST_F(PlanTest, ADeadNodeThatIsRemovedIsNotTakenBackWhenAnotherIsLost) {
