@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <functional>
 #include <string>
 #include <utility>
 
@@ -83,22 +82,17 @@ void RowCache::Writing::NoteKnown() {
     cache_->id_ = cache_->cache_->NewId();
     return;
   }
-  for (std::size_t i = 0; i < mutations_.size(); ++i) {
+  // From the end, so that only the last mutation of a key can find its row: no row gets in during a
+  // write, but any may be evicted.
+  for (std::size_t i = mutations_.size(); i-- > 0;) {
     if (mutations_[i].key.size() > kKeyBytesMax) continue;
     const CacheKey key(cache_->id_, mutations_[i].key);
     rocksdb::Cache::Handle* const handle = cache_->cache_->Lookup(key.slice());
     if (handle == nullptr) continue;
     cache_->cache_->Release(handle);
+    cache_->cache_->Erase(key.slice());
     known_.push_back(i);
   }
-  for (const std::size_t i : known_) {
-    cache_->cache_->Erase(CacheKey(cache_->id_, mutations_[i].key).slice());
-  }
-  // Only the last of each key: readers take no lock, and would see the others.
-  const auto key_of = [this](std::size_t i) -> std::string_view { return mutations_[i].key; };
-  std::ranges::sort(known_, std::greater(), [&](std::size_t i) { return std::pair(key_of(i), i); });
-  const auto is_same = [&](std::size_t a, std::size_t b) { return key_of(a) == key_of(b); };
-  known_.erase(std::unique(known_.begin(), known_.end(), is_same), known_.end());
 }
 
 RowCache::Writing::~Writing() {

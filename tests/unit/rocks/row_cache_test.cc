@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -89,6 +90,29 @@ TEST_F(RowCacheTest, NoValueFromTheMiddleOfAWriteGetsIn) {
   is_over = true;
   reader.join();
   EXPECT_EQ(RowOf(rows_, "a"), Row("new"));
+}
+
+// The first mutation of a key found its row, the last one did not: the first value stayed, for
+// reads and for conditions.
+TEST_F(RowCacheTest, NorDoesOneStayWhereTheRowIsEvictedMeanwhile) {
+  std::vector<Mutation> mutations(1000, {Kind::kPut, "a", "in between"});
+  mutations.push_back({Kind::kPut, "a", "new"});
+  std::atomic<bool> is_over{false};
+  std::thread others([&] {
+    while (!is_over) {
+      std::this_thread::sleep_for(std::chrono::microseconds(100));
+      cache_->EraseUnRefEntries();
+    }
+  });
+  int stale = 0;
+  for (int write = 0; write < 2000; ++write) {
+    Offer("a", "old", &rows_);
+    RowCache::Writing(&rows_, mutations).SetDone();
+    if (RowOf(rows_, "a").value_or("new") != "new") ++stale;
+  }
+  is_over = true;
+  others.join();
+  EXPECT_EQ(stale, 0);
 }
 
 TEST_F(RowCacheTest, AWriteThatFailsLeavesNothingToBelieve) {
