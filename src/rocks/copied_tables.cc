@@ -74,7 +74,7 @@ class TableWriter {
 }  // namespace
 
 Result<TableMetadata> CopyTables(rocksdb::DB* db, RocksShard* shard, const std::string& dir,
-                                 rocksdb::RateLimiter* budget) {
+                                 IoBudget budget) {
   std::error_code error;
   std::filesystem::remove_all(dir, error);
   if (!error) std::filesystem::create_directory(dir, error);
@@ -86,7 +86,7 @@ Result<TableMetadata> CopyTables(rocksdb::DB* db, RocksShard* shard, const std::
   TableWriter writer(options, db->NumberLevels(shard->family()) - 1, dir);
   rocksdb::Status written;
   for (bool more = true; more && written.ok();) {
-    AwaitBudget(budget, kCopiedAtOnce);
+    if (Status waited = budget.Await(kCopiedAtOnce); !waited.ok()) return waited;
     const Result<bool> read =
         all->Next(kCopiedAtOnce, [&](std::string_view key, std::string_view value) {
           if (written.ok()) written = writer.Add(key, value);

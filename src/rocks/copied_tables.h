@@ -6,10 +6,10 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/metadata.h>
-#include <rocksdb/rate_limiter.h>
 
 #include "ringfort/status.h"
 #include "rocks/rocks_shard.h"
+#include "rocks/snapshot_files.h"
 
 namespace ringfort::rocks {
 
@@ -18,6 +18,6 @@ using TableMetadata = std::unique_ptr<rocksdb::ExportImportFilesMetaData>;
 /// Writes all that the shard has now, its marks included, into tables in `dir`, which is emptied
 /// first. kDiskFull: the disk ran out of room.
 Result<TableMetadata> CopyTables(rocksdb::DB* db, RocksShard* shard, const std::string& dir,
-                                 rocksdb::RateLimiter* budget);
+                                 IoBudget budget);
 
 }  // namespace ringfort::rocks

@@ -38,6 +38,7 @@ Status RocksImport::Write(Position at, std::string_view bytes) {
             "bytes of a snapshot came out of their order (send on from where the import stands)"};
   }
   if (bytes.empty()) return {};
+  if (Status waited = plan_.budget.Await(bytes.size()); !waited.ok()) return waited;
   const rocksdb::Status written = Append(bytes);
   if (written.ok()) return {};
   failed_ = ReadStatus(written, "store a file of a snapshot in " + dir_->path());
@@ -46,7 +47,6 @@ Status RocksImport::Write(Position at, std::string_view bytes) {
 }
 
 rocksdb::Status RocksImport::Append(std::string_view bytes) {
-  AwaitBudget(plan_.budget, bytes.size());
   if (open_ == nullptr) {
     rocksdb::Status opened = rocksdb::Env::Default()->NewWritableFile(
         dir_->path() + FileName(position_.file), &open_, plan_.file_options);
@@ -88,7 +88,7 @@ Status RocksImport::CheckFiles() const {
     }
   }
   paths.pop_back();  // The manifest.
-  Result<storage::Applied> applied = CheckTables(paths);
+  Result<storage::Applied> applied = CheckTables(paths, plan_.budget);
   if (!applied.ok()) return applied.status();
   if (*applied != plan_.applied) return Damaged("has another applied mark inside than was said");
   return {};

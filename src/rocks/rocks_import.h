@@ -9,10 +9,10 @@
 
 #include <rocksdb/env.h>
 #include <rocksdb/metadata.h>
-#include <rocksdb/rate_limiter.h>
 
 #include "ringfort/status.h"
 #include "rocks/import_room.h"
+#include "rocks/snapshot_files.h"
 #include "rocks/temporary_dirs.h"
 #include "storage/shard_store.h"
 
@@ -26,7 +26,7 @@ class RocksImport : public storage::Import {
     std::vector<storage::SnapshotFile> files;
     /// For the files that are written.
     rocksdb::EnvOptions file_options;
-    rocksdb::RateLimiter* budget;
+    IoBudget budget;
     /// Where all bytes of `files` are quarantined; how many they are.
     ImportRoom* room;
     std::uint64_t bytes;

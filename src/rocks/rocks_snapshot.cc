@@ -50,7 +50,7 @@ std::string ManifestOf(const rocksdb::ExportImportFilesMetaData& tables) {
 
 Result<std::shared_ptr<storage::Snapshot>> RocksSnapshot::Make(rocksdb::DB* db, RocksShard* shard,
                                                                std::unique_ptr<TemporaryDir> dir,
-                                                               rocksdb::RateLimiter* budget,
+                                                               IoBudget budget,
                                                                const TakeRoom& take_room) {
   std::shared_ptr<RocksSnapshot> snapshot(new RocksSnapshot(std::move(dir)));
   const std::string& path = snapshot->dir_->path();
@@ -90,7 +90,7 @@ Result<std::shared_ptr<storage::Snapshot>> RocksSnapshot::Make(rocksdb::DB* db, 
     snapshot->files_.push_back(*measured);
   }
   Result<storage::Applied> applied =
-      CheckTables({snapshot->paths_.begin(), snapshot->paths_.end() - 1});
+      CheckTables({snapshot->paths_.begin(), snapshot->paths_.end() - 1}, budget);
   if (!applied.ok()) return applied.status();
   snapshot->applied_ = *applied;
   return std::shared_ptr<storage::Snapshot>(std::move(snapshot));

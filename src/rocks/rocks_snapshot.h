@@ -9,10 +9,10 @@
 #include <vector>
 
 #include <rocksdb/db.h>
-#include <rocksdb/rate_limiter.h>
 
 #include "ringfort/status.h"
 #include "rocks/rocks_shard.h"
+#include "rocks/snapshot_files.h"
 #include "rocks/temporary_dirs.h"
 #include "storage/shard_store.h"
 
@@ -29,7 +29,7 @@ class RocksSnapshot : public storage::Snapshot {
   /// a batch lies in one memtable and so in one table.
   static Result<std::shared_ptr<storage::Snapshot>> Make(rocksdb::DB* db, RocksShard* shard,
                                                          std::unique_ptr<TemporaryDir> dir,
-                                                         rocksdb::RateLimiter* budget,
+                                                         IoBudget budget,
                                                          const TakeRoom& take_room);
 
   [[nodiscard]] storage::Applied applied() const override { return applied_; }

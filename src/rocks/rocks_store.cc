@@ -90,14 +90,14 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
 }
 
 void RocksStore::EndWaiting() {
-  reclaims_no_more_ = true;
+  closing_ = true;
   budgets_.writes->EndWaiting();
 }
 
 void RocksStore::ReclaimExpired() {
   std::uint64_t expired = 0;
   for (const Name name : List()) {
-    if (reclaims_no_more_) return;
+    if (closing_) return;
     expired += Reclaim(name);
   }
   expired_entries_ = expired;
@@ -133,7 +133,7 @@ bool RocksStore::CompactAllFiles(rocksdb::ColumnFamilyHandle* family) {
   options.compression = budgets_.column_family.compression_per_level.back();
   options.output_file_size_limit = budgets_.column_family.target_file_size_base;
   const auto compact = [&](const std::vector<std::string>& files, int to_level) {
-    if (reclaims_no_more_) return false;
+    if (closing_) return false;
     const rocksdb::Status compacted = db_->CompactFiles(options, family, files, to_level);
     marks_->OnCompacted(family->GetName(), compacted);  // Of these RocksDB tells no listener.
     return compacted.ok();

@@ -24,6 +24,7 @@
 #include "rocks/import_room.h"
 #include "rocks/rocks_options.h"
 #include "rocks/rocks_shard.h"
+#include "rocks/snapshot_files.h"
 #include "rocks/temporary_dirs.h"
 #include "rocks/work_meter.h"
 #include "rocks/write_gate.h"
@@ -76,8 +77,8 @@ class RocksStore : public storage::ShardStore {
   [[nodiscard]] Status health() const { return errors_->health(); }
 
   /// The store is to be closed: from now on a write that finds the disk full calls
-  /// WriteFailureHooks::on_closed_while_full instead of waiting. Before anybody waits for those who
-  /// flush it. Thread-safe.
+  /// WriteFailureHooks::on_closed_while_full instead of waiting, and exports and imports end with
+  /// kCancelled. Before anybody waits for those who flush it. Thread-safe.
   void EndWaiting();
 
   /// What RocksDB says of itself in its own words; with `shard`, of that one's data. Thread-safe.
@@ -108,6 +109,7 @@ class RocksStore : public storage::ShardStore {
   Status CheckIncarnation();
   Result<std::shared_ptr<RocksShard>> OpenShard(Name name);
   [[nodiscard]] Status CheckNotThere(Name name) const;
+  [[nodiscard]] IoBudget io_budget() const { return {budgets_.db.rate_limiter.get(), &closing_}; }
   Status Adopt(Name name, const rocksdb::ExportImportFilesMetaData& tables);
   /// So many bytes imports may fill: what is free, less the reserve.
   [[nodiscard]] std::uint64_t BytesForImports() const;
@@ -135,8 +137,8 @@ class RocksStore : public storage::ShardStore {
 
   std::atomic<std::uint64_t> tombstones_skipped_{0};
   std::atomic<std::uint64_t> expired_entries_{0};
-  /// Ends ReclaimExpired after the piece that it has under way.
-  std::atomic<bool> reclaims_no_more_{false};
+  /// Ends ReclaimExpired, exports and imports after the piece that they have under way.
+  std::atomic<bool> closing_{false};
 
   mutable std::mutex mutex_;
   std::map<Name, Family> families_;  // Guarded by mutex_.

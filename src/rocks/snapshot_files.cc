@@ -47,14 +47,16 @@ Result<storage::Applied> CheckTable(const rocksdb::Options& options, const std::
 
 }  // namespace
 
-void AwaitBudget(rocksdb::RateLimiter* budget, std::size_t bytes) {
-  while (budget != nullptr && bytes > 0) {
-    bytes -= budget->RequestToken(bytes, /*alignment=*/0, rocksdb::Env::IO_LOW, /*stats=*/nullptr,
-                                  rocksdb::RateLimiter::OpType::kWrite);
+Status IoBudget::Await(std::size_t bytes) const {
+  if (*closing) return {Code::kCancelled, "the node is stopping (the snapshot is made anew)"};
+  while (limiter != nullptr && bytes > 0) {
+    bytes -= limiter->RequestToken(bytes, /*alignment=*/0, rocksdb::Env::IO_LOW, /*stats=*/nullptr,
+                                   rocksdb::RateLimiter::OpType::kWrite);
   }
+  return {};
 }
 
-Result<storage::SnapshotFile> Measure(const std::string& path, rocksdb::RateLimiter* budget) {
+Result<storage::SnapshotFile> Measure(const std::string& path, IoBudget budget) {
   std::unique_ptr<rocksdb::SequentialFile> file;
   rocksdb::Status status =
       rocksdb::Env::Default()->NewSequentialFile(path, &file, rocksdb::EnvOptions());
@@ -62,7 +64,7 @@ Result<storage::SnapshotFile> Measure(const std::string& path, rocksdb::RateLimi
   rocksdb::Slice piece;
   storage::SnapshotFile found;
   while (status.ok()) {
-    AwaitBudget(budget, kPieceBytes);
+    if (Status waited = budget.Await(kPieceBytes); !waited.ok()) return waited;
     status = file->Read(kPieceBytes, &piece, space.data());
     if (!status.ok() || piece.empty()) break;
     found.bytes += piece.size();
@@ -84,10 +86,11 @@ Result<bool> DeleteRanges(const std::vector<std::string>& paths) {
   return false;
 }
 
-Result<storage::Applied> CheckTables(const std::vector<std::string>& paths) {
+Result<storage::Applied> CheckTables(const std::vector<std::string>& paths, IoBudget budget) {
   const rocksdb::Options options = TableOptions();
   storage::Applied newest;
   for (const std::string& path : paths) {
+    if (Status goes_on = budget.Await(0); !goes_on.ok()) return goes_on;  // Measure has paid.
     Result<storage::Applied> applied = CheckTable(options, path);
     if (!applied.ok()) return applied.status();
     newest = std::max(newest, *applied);

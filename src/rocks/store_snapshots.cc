@@ -22,8 +22,7 @@ Result<std::shared_ptr<storage::Snapshot>> RocksStore::Export(Name name) {
     return {this, [this, bytes](const void*) { import_room_.GiveBack(bytes); }};
   };
   const auto make = [&] {
-    return RocksSnapshot::Make(db_.get(), shard->get(), temporary_.Next(),
-                               budgets_.db.rate_limiter.get(), take_room);
+    return RocksSnapshot::Make(db_.get(), shard->get(), temporary_.Next(), io_budget(), take_room);
   };
   auto made = make();
   // Damage is believed of a read that fails twice.
@@ -49,7 +48,7 @@ Result<std::unique_ptr<storage::Import>> RocksStore::BeginImport(
   RocksImport::Plan plan{.applied = applied,
                          .files = std::move(files),
                          .file_options = rocksdb::EnvOptions(budgets_.db),
-                         .budget = budgets_.db.rate_limiter.get(),
+                         .budget = io_budget(),
                          .room = &import_room_,
                          .bytes = bytes,
                          .adopt = [this, name](const auto& tables) { return Adopt(name, tables); }};

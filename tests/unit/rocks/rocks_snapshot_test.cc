@@ -89,6 +89,13 @@ class RocksSnapshots : public testing::Test {
   std::shared_ptr<ShardData> data_;
 };
 
+// A stop waited for an export of minutes, and then ended as one that took too long.
+TEST_F(RocksSnapshots, NoFileIsReadOnceTheStoreIsClosing) {
+  here_->EndWaiting();
+  EXPECT_EQ(here_->Export(kOld).status().code(), Code::kCancelled);
+  EXPECT_TRUE(data_->damage().ok());
+}
+
 TEST_F(RocksSnapshots, ReleasingOneRemovesItsFiles) {
   const std::string place = here_dir_.data() + "/snapshots";
   std::shared_ptr<Snapshot> snapshot = here_->Export(kOld).value();
