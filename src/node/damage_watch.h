@@ -35,7 +35,7 @@ class DamageWatch {
   static bool AreMany(std::size_t found, std::size_t copies) {
     return found > 3 || (found > 1 && found * 20 > copies);
   }
-  /// One copy at a time is repaired: null while another has the turn.
+  /// One copy at a time asks for its repair (decision 0012): null while another has the turn.
   [[nodiscard]] std::shared_ptr<const void> TakeSlot() { return slots_.Take(); }
 
  private:

@@ -41,14 +41,15 @@ class Inflights {
 struct SnapshotProgress {
   /// The driver was asked for one.
   bool ordered = false;
+  /// The export for that order has begun.
+  bool begun = false;
   /// The follower's node has no replica with this id yet, and is to make it.
   bool creates = false;
   /// Of the one that is being taken: the log after it is kept. (Who wants one in place of its data
   /// has the log itself.)
   std::optional<LogIndex> index;
-  /// Once the follower has it: what was written meanwhile is kept too, up to here and not longer
-  /// than until then, or it would need another snapshot at once.
-  LogIndex catch_up_to;
+  /// Once the follower has it: what it lacks is kept too, or it would need another snapshot at
+  /// once. That ends when it has all that is committed, and at the latest then.
   MonotonicTime catch_up_until = kNever;
   /// When the last one failed, and how long after that the next may be ordered: each order costs an
   /// export. Grows with every failure until the follower replicates again.
@@ -162,8 +163,7 @@ struct Progress {
   /// Whether the log is kept for it after its snapshot.
   [[nodiscard]] bool CatchesUp(MonotonicTime now) const {
     constexpr Duration kUnheardMax = std::chrono::seconds(10);
-    return match < snapshot.catch_up_to && now < snapshot.catch_up_until &&
-           now - heard_at < kUnheardMax;
+    return now < snapshot.catch_up_until && now - heard_at < kUnheardMax;
   }
   /// Another process may run there now.
   void ForgetConfirmation() { confirmation = {}; }
@@ -171,9 +171,11 @@ struct Progress {
     state = State::kQuarantined;
     counted = false;
   }
-  /// What it says of its data.
+  /// What it says of its data. A snapshot that was begun for a damaged copy is not given up.
   void NoteData(bool is_damaged, bool wants) {
     damaged = is_damaged;
+    // The export of a large shard takes longer than a follower holds its turn without a transfer.
+    if (is_damaged && wants_snapshot && snapshot.ordered && snapshot.begun) return;
     if (wants_snapshot && !wants && state != State::kSnapshot) snapshot.ordered = false;
     wants_snapshot = wants;
   }
@@ -182,7 +184,7 @@ struct Progress {
     snapshot.creates = makes_it;
     snapshot.ordered = false;
     snapshot.index.reset();
-    snapshot.catch_up_to = LogIndex();
+    snapshot.catch_up_until = kNever;
     probing = false;
     rounds.Reset();
     inflights.Clear();

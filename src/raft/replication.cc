@@ -213,6 +213,11 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
     return;
   }
   if (reply.accepted) {
+    if (progress->state == Progress::State::kSnapshot) {
+      // It has one, or does without: the sender ends unheard, unless the data are to be replaced.
+      progress->snapshot.ordered = progress->snapshot.ordered && progress->wants_snapshot;
+      progress->snapshot.creates = false;
+    }
     if (progress->state != Progress::State::kReplicate) {
       progress->state = Progress::State::kReplicate;
       progress->probing = false;
@@ -221,6 +226,7 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
     progress->match = std::max(progress->match, reply.match);
     progress->next = std::max(progress->next, progress->match + 1);
     progress->inflights.Acknowledge(progress->match);
+    if (progress->match >= commit_) progress->snapshot.catch_up_until = kNever;  // It keeps up.
     progress->asked_at = now;
     progress->counted = !reply.suspect;
     progress->commit_known = std::max(progress->commit_known, reply.commit);

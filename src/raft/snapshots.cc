@@ -21,12 +21,15 @@ void Raft::OrderSnapshot(MonotonicTime now, ReplicaId follower, Progress& progre
   // A replica is made only for a member that will stay one [member.created-by-primary].
   if (progress.snapshot.creates && (members().joint() || commit_ < members().index)) return;
   progress.snapshot.ordered = true;
+  progress.snapshot.begun = false;
   next_.snapshots.push_back({follower, progress.snapshot.creates});
 }
 
 void Raft::OnSnapshotStarted(ReplicaId follower, LogIndex index) {
   Progress* progress = FindProgress(follower);
-  if (progress != nullptr && progress->snapshot.ordered) progress->snapshot.index = index;
+  if (progress == nullptr || !progress->snapshot.ordered) return;
+  progress->snapshot.begun = true;
+  progress->snapshot.index = index;
 }
 
 void Raft::OnSnapshotSent(MonotonicTime now, ReplicaId follower, LogIndex index) {
@@ -44,7 +47,6 @@ void Raft::OnSnapshotSent(MonotonicTime now, ReplicaId follower, LogIndex index)
   progress->snapshot.ordered = false;
   progress->next = std::max(progress->next, index + 1);
   progress->snapshot.index = index;
-  progress->snapshot.catch_up_to = log_.last_index();
   progress->snapshot.catch_up_until = now + kCatchUpMax;
   progress->unanswered = false;
   leading_.replicate_wanted = true;

@@ -59,7 +59,7 @@ void Replica::ContinueRepair(MonotonicTime now) {
     HandOver(nullptr, now);
     return;
   }
-  // Without its turn nothing is asked for: what was begun before, nobody goes on with.
+  // Without its turn nothing is asked for, and what is left of an earlier offer may have no sender.
   const bool gets_on = repair_slot_ != nullptr && (import_ != nullptr || IsReceiving());
   if (gets_on) repair_slot_at_ = now;
   if (repair_slot_ == nullptr && now >= repair_slot_at_ + kPatience) {

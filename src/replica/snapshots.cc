@@ -61,6 +61,13 @@ void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
   };
   services.take = [this](std::size_t bytes) { return host_->TakeSnapshotBytes(bytes); };
   services.base_at = [this, to](storage::Applied applied) -> Result<raft::LogBase> {
+    // No log is kept for who has it all itself, and wants only data in place of damaged ones.
+    const raft::Progress* progress = ProgressOf(to);
+    const raft::LogBase& cut = raft_.log().base();
+    if (progress != nullptr && progress->state != raft::Progress::State::kSnapshot &&
+        applied.index < cut.index && cut.members.index <= applied.index) {
+      return raft::LogBase{applied.index, applied.term, cut.members};
+    }
     if (raft_.log().TermAt(applied.index) != std::optional<Term>(applied.term)) {
       return Status(Code::kUnavailable, "the log was cut beyond the snapshot (another is made)");
     }

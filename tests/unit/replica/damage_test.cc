@@ -398,6 +398,11 @@ class PrimaryOfDamaged : public testing::Test {
     world_.Hear(node, world_.replica().raft().term(), reply);
     world_.Settle();
   }
+  bool HasBegun() const {
+    bool begun = false;
+    for (const auto& [to, told] : world_.told) begun = begun || told.snapshot().has_begin();
+    return begun;
+  }
 
   LoneReplica world_;
 };
@@ -419,9 +424,36 @@ TEST_F(PrimaryOfDamaged, SendsOneASnapshotWhileItGoesOnReplicating) {
   EXPECT_EQ(to_3, 1U);
   world_.RunExport();
   world_.Settle();
-  bool begun = false;
-  for (const auto& [to, told] : world_.told) begun = begun || told.snapshot().has_begin();
-  EXPECT_TRUE(begun);
+  EXPECT_TRUE(HasBegun());
+}
+
+// A copy that took more than 10 s to export was never repaired: each export was thrown away.
+TEST_F(PrimaryOfDamaged, SendsWhatItHasExportedThoughTheTurnIsOver) {
+  world_.hold_exports = true;
+  SayDamaged(3, /*wants=*/true);
+  SayDamaged(3, /*wants=*/false);
+  world_.RunExport();
+  world_.Settle();
+  EXPECT_TRUE(HasBegun());
+  SayDamaged(3, /*wants=*/true);
+  EXPECT_EQ(world_.exports(), 0U) << "the next turn needs no other";
+}
+
+// Nor was one that is written to: during each export the log was cut beyond it.
+TEST_F(PrimaryOfDamaged, SendsWhatItHasExportedThoughItsLogIsCutBeyond) {
+  world_.hold_exports = true;
+  SayDamaged(3, /*wants=*/true);
+  const raft::Raft& raft = world_.replica().raft();
+  const LogIndex exported = raft.applied();
+  world_.RunExport([&] {
+    world_.Ask(OpenRequest());
+    world_.Settle();
+    SayDamaged(3, /*wants=*/true);
+    world_.replica().CompactLog(raft.applied(), /*pressed=*/true);
+  });
+  world_.Settle();
+  ASSERT_GT(raft.log().base().index, exported);
+  EXPECT_TRUE(HasBegun());
 }
 
 TEST_F(PrimaryOfDamaged, HandsItsRoleToNoneOfThem) {

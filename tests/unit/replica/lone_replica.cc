@@ -87,11 +87,12 @@ env::Task LoneReplica::TakeFromPool() {
   return task;
 }
 
-void LoneReplica::RunExport() {
+void LoneReplica::RunExport(const env::Task& meanwhile) {
   RF_CHECK(!exports_.empty());
   const auto [work, then] = std::move(exports_.front());
   exports_.pop_front();
   work();
+  meanwhile();
   then();
 }
 

@@ -203,6 +203,10 @@ TEST_F(SnapshotOrders, WhatWasWrittenMeanwhileIsKeptUntilTheFollowerHasIt) {
   EXPECT_EQ(log_begin(), base + 1);
   CatchUp(end);
   CompactUnderPressure();
+  EXPECT_EQ(log_begin(), end) << "as long as it fetched, more was written: enough for another cut";
+  CatchUp(raft().applied());
+  Write(3);
+  CompactUnderPressure();
   EXPECT_EQ(log_begin(), raft().applied()) << "it keeps up, or it does not: no more is kept";
 }
 
