@@ -63,8 +63,9 @@ void Liveness::SetPeers(const std::vector<NodeId>& nodes) {
 }
 
 Liveness::Peer* Liveness::Find(NodeId node) const {
-  const auto found = peers().find(node);
-  return found == peers().end() ? nullptr : found->second.get();
+  const PeerTable& table = peers();  // Once: the next look may give another.
+  const auto found = table.find(node);
+  return found == table.end() ? nullptr : found->second.get();
 }
 
 MonotonicTime Liveness::PromisedUntil(NodeId node) const {
