@@ -111,9 +111,27 @@ const Nodes& StandsOn(const ring::ClusterMap& map, ShardId shard, const MoveStag
   return is_over && place.size() >= move.to.size() && AllTake(map, place) ? place : move.to;
 }
 
+bool HasZoneWithMajority(const ring::ClusterMap& map, const Nodes& voters) {
+  return std::ranges::any_of(voters, [&](NodeId one) {
+    const auto beside = [&](NodeId id) {
+      return map.FindNode(id)->zone == map.FindNode(one)->zone;
+    };
+    return 2 * static_cast<std::size_t>(std::ranges::count_if(voters, beside)) > voters.size();
+  });
+}
+
+// In the zones a, a, a, b, c three copies of a shard outlive any zone, and five voters would not.
+Nodes SpreadVoters(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>& takers,
+                   const Nodes& voters) {
+  Nodes most = ring::ChooseVoters(takers, voters, ring::kMetaVotersMax);
+  if (map.replicas > ring::kReplicasDefault || !HasZoneWithMajority(map, most)) return most;
+  Nodes fewer = ring::ChooseVoters(takers, voters, ring::kReplicasDefault);
+  return HasZoneWithMajority(map, fewer) ? most : fewer;
+}
+
 Nodes PlanVoters(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>& takers,
                  const MoveStages& stages, const Nodes& voters) {
-  Nodes next = ring::ChooseVoters(takers, voters, ring::kMetaVotersMax);
+  Nodes next = SpreadVoters(map, takers, voters);
   // Rather an even number of voters than one copy of the map.
   const std::size_t least = std::min<std::size_t>(voters.size(), ring::kReplicasDefault);
   for (const NodeId id : voters) {

@@ -23,8 +23,9 @@ namespace ringfort::meta {
 /// any more. Copies on lost nodes are given up only where another node takes their place: without
 /// one they would only be fewer. So are those on nodes that are drained, unless an operator has
 /// said `accept_fewer_copies`. A lost node is not kept for a copy that it does not have yet, and
-/// not taken back once it is being removed. The meta group's voters follow ring/meta_voters.h, and
-/// are kept in the same way. Nothing changes while no node takes replicas. Pure.
+/// not taken back once it is being removed. The meta group's voters follow ring/meta_voters.h
+/// (three where five would leave the majority in one zone: decision 0009), and are kept in the same
+/// way. Nothing changes while no node takes replicas. Pure.
 void Replan(State* state, const MoveStages& stages, bool accept_fewer_copies = false);
 
 /// Every place of `from` becomes `to`'s, where that has no replica of the shard yet.

@@ -339,5 +339,15 @@ TEST_F(ReplacementTest, AnotherReplacementMayBeGivenBeforeItBegins) {
   ExpectNothingWrong();
 }
 
+TEST(MetaVoters, OutliveTheZoneThatTheDataOutlive) {
+  PretendCluster cluster(3, 16, 3, 1);
+  ASSERT_TRUE(cluster.Settle());
+  for (const auto& [zone, voters] : {std::pair{"zone-1", 3U}, {"zone-1", 3U}, {"zone-2", 5U}}) {
+    cluster.Join(zone);
+    ASSERT_TRUE(cluster.Settle());
+    EXPECT_EQ(cluster.state.map.meta.size(), voters) << cluster.state.map.nodes.size() << " nodes";
+  }
+}
+
 }  // namespace
 }  // namespace ringfort::meta
