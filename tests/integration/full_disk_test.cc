@@ -143,7 +143,7 @@ TEST_F(FullDisk, WithoutInodes) {
   limit_inodes(80, DiskRoom::kFull);
   ExpectPut(0, Code::kDiskFull);
   ExpectReads();
-  EXPECT_NE(cluster_->Output(1).find("df -i"), std::string::npos) << cluster_->Output(1);
+  EXPECT_TRUE(cluster_->Says(1, "df -i")) << cluster_->Output(1);
   limit_inodes(10'000, DiskRoom::kEnough);
   EXPECT_TRUE(AllPutsWork());
 }

@@ -12,14 +12,6 @@ using std::chrono::seconds;
 class Growth : public Accounting {
  protected:
   /// Nothing moves, and every node holds and leads what is planned.
-  static bool Settled(Client& admin) {
-    auto state = admin.ClusterState({.timeout = seconds(2)});
-    if (!state.ok() || !state->moves.empty()) return false;
-    return std::all_of(state->nodes.begin(), state->nodes.end(), [](const NodeSummaryView& node) {
-      return node.node.state == NodeState::kRemoved ||
-             (node.node.state != NodeState::kJoining && node.primaries == node.primaries_planned);
-    });
-  }
   static NodeState StateOf(Client& admin, std::uint32_t id) {
     auto state = admin.ClusterState({.timeout = seconds(2)});
     if (!state.ok()) return NodeState::kJoining;

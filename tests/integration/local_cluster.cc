@@ -1,5 +1,6 @@
 #include "tests/integration/local_cluster.h"
 
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -143,6 +144,9 @@ void LocalCluster::Kill(std::uint32_t node) {
 }
 void LocalCluster::Pause(std::uint32_t node) {
   running_.at(node)->Signal(SIGSTOP);
+  // Its threads run on until one of them has taken the signal.
+  siginfo_t stopped{};
+  ::waitid(P_PID, static_cast<id_t>(pid(node)), &stopped, WSTOPPED | WEXITED | WNOWAIT);
 }
 void LocalCluster::Resume(std::uint32_t node) {
   running_.at(node)->Signal(SIGCONT);
@@ -159,6 +163,11 @@ std::optional<int> LocalCluster::AwaitEnd(std::uint32_t node, std::chrono::milli
 
 std::string LocalCluster::Output(std::uint32_t node) const {
   return running_.at(node)->Output();
+}
+
+bool LocalCluster::Says(std::uint32_t node, const std::string& text) const {
+  return Eventually(std::chrono::seconds(10),
+                    [&] { return Output(node).find(text) != std::string::npos; });
 }
 
 Client LocalCluster::Connect(std::chrono::milliseconds timeout) const {
@@ -188,6 +197,15 @@ bool LocalCluster::Serves(Client& client) const {
     }
   }
   return std::all_of(served.begin(), served.end(), [](bool serves) { return serves; });
+}
+
+bool Settled(Client& admin) {
+  auto state = admin.ClusterState({.timeout = std::chrono::seconds(2)});
+  if (!state.ok() || !state->moves.empty()) return false;
+  return std::all_of(state->nodes.begin(), state->nodes.end(), [](const NodeSummaryView& node) {
+    return node.node.state == NodeState::kRemoved ||
+           (node.node.state != NodeState::kJoining && node.primaries == node.primaries_planned);
+  });
 }
 
 bool LocalCluster::CaughtUp(Client& client) const {

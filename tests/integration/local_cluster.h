@@ -31,6 +31,9 @@ inline constexpr bool kSanitized = false;
 /// Turns true within `limit`, or false. Asks every few milliseconds.
 bool Eventually(std::chrono::milliseconds limit, const std::function<bool()>& holds);
 
+/// Nothing moves, and each node leads what the plan gives it.
+bool Settled(Client& admin);
+
 /// A directory that goes with the object.
 class ScratchDir {
  public:
@@ -97,6 +100,8 @@ class LocalCluster {
   [[nodiscard]] std::filesystem::path data_dir(std::uint32_t node) const;
   [[nodiscard]] std::vector<std::string> Words(std::uint32_t node) const;
   [[nodiscard]] std::string Output(std::uint32_t node) const;
+  /// Waits for it in the output: a thread of its own writes a node's log.
+  [[nodiscard]] bool Says(std::uint32_t node, const std::string& text) const;
   [[nodiscard]] pid_t pid(std::uint32_t node) const { return running_.at(node)->pid(); }
 
  private:

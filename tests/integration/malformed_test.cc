@@ -98,7 +98,7 @@ TEST_F(Malformed, OfAllKinds) {
             static_cast<std::uint32_t>(Code::kInvalidArgument));
   EXPECT_EQ(Counter("closed_malformed"), before + 201);
   ExpectAlive();
-  EXPECT_THAT(cluster_.Output(1), HasSubstr("127.0.0.1"));
+  EXPECT_TRUE(cluster_.Says(1, "127.0.0.1")) << cluster_.Output(1);
 }
 
 TEST_F(Malformed, ADamagedFrame) {

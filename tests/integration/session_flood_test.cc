@@ -108,7 +108,7 @@ TEST(SessionFlood, InOneWriteHoldsUpNobody) {
   LocalCluster cluster(3, kShards);
   cluster.StartAll();
   Client client = cluster.Connect();
-  ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster.CaughtUp(client); }));
+  ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster.CaughtUp(client) && Settled(client); }));
   ASSERT_TRUE(client.Put("key", "before").ok());
   const std::uint32_t shard = ring::ShardOf("key", kShards).value();
   const auto terms = TermsOf(client);

@@ -132,7 +132,7 @@ TEST_F(TrustTest, EverybodyMayDoWhatHisCertificateSays) {
   ASSERT_TRUE(status.ok());
   EXPECT_THAT(status->counters, Contains(AllOf(Field(&CounterView::name, "requests_denied"),
                                                Field(&CounterView::value, Ge(1U)))));
-  EXPECT_THAT(cluster_.Output(1), HasSubstr("refused a client's request: "));
+  EXPECT_TRUE(cluster_.Says(1, "refused a client's request: ")) << cluster_.Output(1);
   EXPECT_TRUE(carol.Rebalance(RebalanceAction::kPause).ok());
   const auto events = carol.Events({.list = EventList::kOperators});
   ASSERT_TRUE(events.ok());
@@ -171,7 +171,7 @@ TEST_F(TrustTest, TheConfigNamesTheFirstOperator) {
   StartWithTls();
   EXPECT_TRUE(Eventually(seconds(20), [&] { return ada.Rebalance(RebalanceAction::kPause).ok(); }));
   EXPECT_EQ(bob.Put("key", "value").status().code(), Code::kPermissionDenied);
-  EXPECT_THAT(cluster_.Output(1), HasSubstr("operators: \"bob\" does not count"));
+  EXPECT_TRUE(cluster_.Says(1, "operators: \"bob\" does not count")) << cluster_.Output(1);
 }
 
 TEST_F(TrustTest, AClientHasNoMoreConnectionsThanItMay) {
@@ -319,7 +319,9 @@ TEST_F(TrustTest, ANodeWithAWrongCertificateIsOneNodeLess) {
 
 TEST_F(TrustTest, ATokenOpensOnlyItsOwnKeys) {
   StartWithTls();
-  Connect(Make(auth::Role::kReadWrite, "ada"));
+  Client ada = Connect(Make(auth::Role::kOperator, "ada"));
+  // The token has no time for the first elections.
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(ada); }));
   const std::string dir = Make(auth::Role::kReadOnly, "nobody");
   for (const char* file : {tls::kCertificateFile, tls::kKeyFile}) {
     std::filesystem::remove(dir + "/" + file);
@@ -359,8 +361,10 @@ TEST_F(TrustTest, ATokenOpensOnlyItsOwnKeys) {
     return client->Put("user:7/cart", "").status().code() == Code::kPermissionDenied &&
            client->Get({"user:8/cart", "tea"}).status().code() == Code::kNotFound;
   })) << "the connection lives on, with another token";
-  EXPECT_THAT(cluster_.Output(1) + cluster_.Output(2) + cluster_.Output(3),
-              HasSubstr("readonly/user-7, minted with the key 'issuer'"));
+  EXPECT_TRUE(Eventually(seconds(10), [&] {
+    const std::string said = cluster_.Output(1) + cluster_.Output(2) + cluster_.Output(3);
+    return said.find("readonly/user-7, minted with the key 'issuer'") != std::string::npos;
+  }));
   Client auditor = Connect(Make(auth::Role::kOperator, "auditor"));
   EXPECT_TRUE(Eventually(
       seconds(10), [&] { return HasEvent(&auditor, "user-7, minted with the key 'issuer'"); }));

@@ -467,10 +467,12 @@ TEST(PeerLinksTest, ADoubtedLinkCarriesOnUntilAFreshOneIsAnswered) {
   const env::DialNumber dial = first->lane == env::Lane::kBulk ? first->dial : second->dial;
   // Not within its first second, whoever asks.
   const auto up_at = Clock();
+  std::atomic<bool> dialed = false;
   std::thread doubt([&] {
-    while (Clock() - up_at < milliseconds(1200)) one.Redial(2, env::Lane::kBulk);
+    while (!dialed || Clock() - up_at < milliseconds(1200)) one.Redial(2, env::Lane::kBulk);
   });
   const proto::Hello hello = peer.TakeHello();
+  dialed = true;
   EXPECT_GE(Clock() - began_at, milliseconds(1000));
   doubt.join();
   EXPECT_EQ(hello.lane(), static_cast<std::uint32_t>(env::Lane::kBulk));
@@ -534,8 +536,9 @@ TEST(PeerLinksTest, AConnectionThatGetsNoHelloIsKeptWithOneMoreASecond) {
   EXPECT_EQ(first->ReadGoodbye(), Code::kOk) << "closed once another carries the lane";
 }
 
-// What refuses stands on the way: the peer itself is heard.
-void ExpectNotGoneWhileHeard(Duration heartbeat_interval) {
+// What refuses stands on the way: the peer itself is heard. False: the test stood still for so long
+// that the peer was not, and the run shows nothing.
+bool ExpectNotGoneWhileHeard(Duration heartbeat_interval) {
   TestNode one(1, 1, 0, "local", {}, {}, {}, heartbeat_interval);
   FakePeer peer;
   one.Know(2, peer.port());
@@ -543,24 +546,33 @@ void ExpectNotGoneWhileHeard(Duration heartbeat_interval) {
   peer.Accept(7);
   EXPECT_EQ(NextNews(&one), "connected 2 boot 7");
   const auto heard = DialAsTwo(&one, 1, 7);
-  ASSERT_TRUE(ReadsReply(heard.get()));
+  EXPECT_TRUE(ReadsReply(heard.get()));
+  const Duration heard_for =
+      std::max<Duration>(std::chrono::milliseconds(200), 2 * heartbeat_interval);
+  auto said_at = Clock();
   Say(heard.get(), "alive");
   EXPECT_EQ(NextMessage(&one), "message 2 bulk alive");
   peer.StopListening();
   peer.BreakAll();
   EXPECT_NE(one.lines.Next()->find("refused"), std::string::npos);
   for (const auto end = Clock() + std::chrono::milliseconds(600); Clock() < end;) {
+    const auto said_before = std::exchange(said_at, Clock());
     Say(heard.get(), "alive");
-    ASSERT_EQ(*one.events.seen.Next(), "message 2 bulk alive");
+    const std::string seen = one.events.seen.Next().value_or("nothing");
+    if (seen == "gone 2 boot 7" && Clock() - said_before >= heard_for) return false;
+    EXPECT_EQ(seen, "message 2 bulk alive");
+    if (testing::Test::HasFailure()) return true;
     std::this_thread::sleep_for(heartbeat_interval);
   }
   heard->Reset();
   EXPECT_EQ(NextNews(&one), "gone 2 boot 7");
+  return true;
 }
 
 TEST(PeerLinksTest, ARefusalBesideALinkThatIsHeardIsNotGone) {
-  ExpectNotGoneWhileHeard(Duration(0));
-  ExpectNotGoneWhileHeard(std::chrono::milliseconds(500));
+  for (const Duration interval : {Duration(0), Duration(std::chrono::milliseconds(500))}) {
+    for (int runs = 1; !ExpectNotGoneWhileHeard(interval); ++runs) ASSERT_LT(runs, 3);
+  }
 }
 
 // Else it would stay open, and nothing that it carries would be heard.
