@@ -27,9 +27,7 @@ class Handshakes {
   /// checks all signatures, and addresses take turns at it: a flood from any number of them takes
   /// one processor at most.
   void Compute(std::uint64_t address, env::Task step) {
-    const std::lock_guard lock(mutex_);
-    if (!pool_) pool_.emplace(1, "handshakes");
-    pool_->PostFor(reinterpret_cast<const void*>(address), std::move(step));  // NOLINT: only a name
+    pool_.PostFor(reinterpret_cast<const void*>(address), std::move(step));  // NOLINT: only a name
   }
 
  private:
@@ -38,8 +36,8 @@ class Handshakes {
   std::mutex mutex_;
   /// 200 a second take about an eighth of a processor. Many clients may be behind one address.
   Pace pace_{200, std::chrono::milliseconds(5)};  // With mutex_.
-  /// Since the first handshake. With mutex_.
-  std::optional<BlockingPool> pool_;
+  /// From the start on: later the system may have no thread left.
+  BlockingPool pool_{1, "handshakes"};
 };
 
 }  // namespace ringfort::net

@@ -260,6 +260,11 @@ Result<std::string> AcceptOldCopies(const std::string& data_dir, bool dry_run) {
   if (!dir.ok()) return dir.status();
   proto::Identity identity = (*dir)->identity();
   const std::string what = std::to_string(identity.seen_size()) + " starts of other nodes";
+  // The terms of a log that comes later would not have leapt.
+  if (Status status = CheckNotBringingBack(**dir); !status.ok()) return status;
+  if (!(*dir)->quarantining()) {
+    if (Status status = CheckStoresPresent(**dir); !status.ok()) return status;
+  }
   if (dry_run) return what + " would be forgotten; nothing was changed\n";
   if ((*dir)->has_stores()) {
     if (Status status = LeapTerms(**dir); !status.ok()) return status;

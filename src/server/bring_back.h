@@ -17,7 +17,8 @@ namespace ringfort::server {
 Result<std::string> BringBack(const std::string& data_dir, std::uint64_t number, bool dry_run);
 
 /// Forgets which starts of other nodes this one has seen, so that it takes nodes whose directories
-/// were put back from copies. Otherwise as BringBack.
+/// were put back from copies. kUnavailable while its log or its data are not there. Otherwise as
+/// BringBack.
 Result<std::string> AcceptOldCopies(const std::string& data_dir, bool dry_run);
 
 }  // namespace ringfort::server

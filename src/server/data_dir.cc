@@ -36,21 +36,38 @@ std::uint64_t Draw() {
 /// Values are nobody else's business.
 constexpr mode_t kMode = 0700;
 
-/// Takes the directory, if it is there, away from others than its user. kInvalidArgument where
-/// others can write: what is in it may be anybody's.
+/// kInvalidArgument where others can write the directory: what is in it may be anybody's.
+Status CheckOthersCannotWrite(const std::string& dir) {
+  struct stat facts {};
+  // Of one that is not there, whoever opens it says why.
+  if (::stat(dir.c_str(), &facts) != 0 || (facts.st_mode & (S_IWGRP | S_IWOTH)) == 0) {
+    return Status::Ok();
+  }
+  return {Code::kInvalidArgument,
+          dir +
+              ": its group, or others, can write it (see that its files are yours, then: chmod "
+              "-R go-rwx " +
+              dir + ")"};
+}
+
+/// Takes the directory, if it is there, away from others than its user.
 Status KeepPrivate(const std::string& dir) {
   struct stat facts {};
   if (::stat(dir.c_str(), &facts) != 0) return Status::Ok();  // Whoever opens it says why.
-  if ((facts.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-    return {Code::kInvalidArgument,
-            dir +
-                ": its group, or others, can write it (see that its files are yours, then: chmod "
-                "-R go-rwx " +
-                dir + ")"};
-  }
   if ((facts.st_mode & (S_IRWXG | S_IRWXO)) == 0) return Status::Ok();
   if (::chmod(dir.c_str(), facts.st_mode & kMode) == 0) return Status::Ok();
   return IoError(dir, errno, "others can read it: chmod go-rwx " + dir);
+}
+
+/// Whether the directory holds what no node has put there, as `/` does after `--data_dir=$UNSET/`.
+bool IsShared(const std::string& dir) {
+  std::error_code error;
+  std::filesystem::directory_iterator entry(dir, error);
+  for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
+    const std::string stem = entry->path().stem();  // Of log.damaged-4, too.
+    if (stem != "identity" && stem != "log" && stem != "data" && stem != "lost+found") return true;
+  }
+  return false;
 }
 
 Incarnation DrawIncarnation() {
@@ -76,10 +93,15 @@ Result<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, NodeId n
   }
   std::unique_ptr<DataDir> dir(new DataDir(path));
   for (const std::string& each : {path, dir->log_dir(), dir->data_dir()}) {
-    if (Status status = KeepPrivate(each); !status.ok()) return status;
+    if (Status status = CheckOthersCannotWrite(each); !status.ok()) return status;
   }
   if (Status status = dir->Lock(); !status.ok()) return status;
   if (Status status = dir->LoadIdentity(node, cluster_name); !status.ok()) return status;
+  // Only now are they known to be this node's.
+  for (const std::string& each : {path, dir->log_dir(), dir->data_dir()}) {
+    if (each == path && IsShared(path)) continue;
+    if (Status status = KeepPrivate(each); !status.ok()) return status;
+  }
   return dir;
 }
 

@@ -67,9 +67,6 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   for (int i = 0; i < flags_.io_threads; ++i) {
     loops_.push_back(std::make_unique<net::EventLoop>());
   }
-  for (std::size_t i = 0; i < flags_.loop_cpus.size(); ++i) {
-    if (Status pinned = loops_[i]->Pin(flags_.loop_cpus[i]); !pinned.ok()) return pinned;
-  }
   OpenTraces();
   pool_ = std::make_unique<net::BlockingPool>(kPoolThreads, "pool");
   apply_pool_ = std::make_unique<net::BlockingPool>(kApplyThreads, "apply");
@@ -180,6 +177,10 @@ Status Server::OpenNode(ring::ClusterConfig config) {
     opened->set_value(status);
   });
   if (Status status = listens.get(); !status.ok()) return status;
+  // Only now: the listener's thread for handshakes would be pinned with the loop that started it.
+  for (std::size_t i = 0; i < flags_.loop_cpus.size(); ++i) {
+    if (Status pinned = loops_[i]->Pin(flags_.loop_cpus[i]); !pinned.ok()) return pinned;
+  }
   LOG(INFO) << "node " << flags_.node << " of cluster " << node_->cluster_name() << " at "
             << address_ << (listen_ == address_ ? "" : ", listening on " + listen_) << ", boot "
             << dir_->identity().boot() << ", incarnation " << dir_->incarnation();
@@ -201,13 +202,13 @@ Status Server::OpenNode(ring::ClusterConfig config) {
 
 Server::~Server() {
   if (http_ != nullptr) http_->TakeNoMore();
-  more_pages_.reset();
   peer_finder_.reset();
   if (node_ != nullptr) {
     std::promise<void> left;
     node_->Leave(flags_.stop_timeout, [&left] { left.set_value(); });
     left.get_future().wait();
   }
+  more_pages_.reset();  // It may wait for the answer to an order.
   if (listener_ != nullptr) listener_->StopAccepting();
   if (node_ != nullptr) {
     std::promise<void> stopped;

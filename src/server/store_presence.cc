@@ -53,6 +53,14 @@ Result<std::string> WhyAbsent(const std::string& path, StoreKind kind) {
   return std::string("holds other files, and no ") + (kind == StoreKind::kLog ? "log" : "data");
 }
 
+Status CheckNotBringingBack(const DataDir& dir) {
+  const std::uint64_t number = dir.identity().bringing_back();
+  if (number == 0) return Status::Ok();
+  return {Code::kUnavailable,
+          dir.path() + ": quarantined stores are being brought back (run ringfortd --data_dir=" +
+              dir.path() + " --bring_back=" + std::to_string(number) + " again first)"};
+}
+
 Status CheckStoresPresent(const DataDir& dir) {
   if (!dir.has_stores()) return Status::Ok();
   std::string absent;

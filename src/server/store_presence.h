@@ -20,4 +20,7 @@ Result<std::string> WhyAbsent(const std::string& path, StoreKind kind);
 /// what is absent, that nothing was changed, and what to do.
 Status CheckStoresPresent(const DataDir& dir);
 
+/// kUnavailable while a --bring_back that was cut short has left the stores half moved.
+Status CheckNotBringingBack(const DataDir& dir);
+
 }  // namespace ringfort::server

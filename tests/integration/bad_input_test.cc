@@ -203,6 +203,38 @@ TEST_F(BadInput, WrongDirectories) {
   EXPECT_EQ(read->value, "value");
 }
 
+// As root, `--data_dir=/var` or `--data_dir=$UNSET/` locked everybody else out of the machine.
+TEST_F(BadInput, WhatBelongsToOthersKeepsItsMode) {
+  namespace fs = std::filesystem;
+  constexpr auto kOpen = fs::perms::owner_all | fs::perms::others_read | fs::perms::others_exec;
+  const fs::path var = scratch_.path() / "var";
+  const fs::path shared = cluster_.data_dir(1);
+  for (const fs::path& dir : {var, var / "log", shared, shared / "usr"}) {
+    fs::create_directory(dir);
+    fs::permissions(dir, kOpen);
+  }
+  ExpectRefused(WordsWith("--data_dir=" + var.string()), 1, "the file that says whose is gone");
+  EXPECT_EQ(fs::status(var).permissions(), kOpen);
+  EXPECT_EQ(fs::status(var / "log").permissions(), kOpen);
+
+  cluster_.Start(1);
+  const Client client = cluster_.Connect();
+  EXPECT_EQ(fs::status(shared).permissions(), kOpen);
+  for (const char* own : {"identity", "log", "data"}) {
+    EXPECT_EQ(fs::status(shared / own).permissions() & ~fs::perms::owner_all, fs::perms::none);
+  }
+}
+
+TEST_F(BadInput, ASystemThatGivesNoThread) {
+  if (kSanitized) GTEST_SKIP() << "a sanitizer needs the usual layout of memory";
+  // Root has no limit of threads, but no stack of 128 TiB either.
+  cluster_.RunUnder({"/usr/bin/env", "prlimit", "--stack=" + std::to_string(1ULL << 47)});
+  const Ended ended = Run(cluster_.Words(1));
+  EXPECT_EQ(ended.code, 1);
+  // jemalloc says it first, in its own words.
+  EXPECT_THAT(ended.output, HasSubstr("error: ringfortd: cannot start a thread (raise"));
+}
+
 TEST_F(BadInput, MissingPartsOfADirectory) {
   cluster_.Start(1);
   {

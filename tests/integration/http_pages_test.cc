@@ -1,8 +1,10 @@
 // What operators' tools see of real nodes over HTTP.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
+#include <deque>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -15,6 +17,12 @@ namespace ringfort::integration {
 namespace {
 
 using std::chrono::seconds;
+
+std::string PostOf(const std::string& order) {
+  return "POST /action HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Ringfort: 1\r\nConnection: close\r\n"
+         "Content-Length: " +
+         std::to_string(order.size()) + "\r\n\r\n" + order;
+}
 
 class HttpPages : public testing::Test {
  protected:
@@ -83,10 +91,7 @@ TEST_F(HttpPages, ShowTheClusterAlsoWhileNodesAreDown) {
 TEST_F(HttpPages, TellThePageWhatChangesAndTakeItsOrders) {
   const auto post = [this](const std::string& order) {
     net::RawSocket socket(ports_[1]);
-    socket.Write(
-        "POST /action HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Ringfort: 1\r\nConnection: close\r\n"
-        "Content-Length: " +
-        std::to_string(order.size()) + "\r\n\r\n" + order);
+    socket.Write(PostOf(order));
     return socket.ReadToEnd();
   };
   const auto revision = [this] {
@@ -127,6 +132,16 @@ TEST_F(HttpPages, TellThePageWhatChangesAndTakeItsOrders) {
   ASSERT_TRUE(events.ok());
   ASSERT_FALSE(events->empty());
   EXPECT_EQ(events->back().who, "somebody at a node's page");
+}
+
+// Without a majority each order takes 10 s, and an operator who sees nothing clicks again.
+TEST_F(HttpPages, OrdersThatWaitHoldUpNoStop) {
+  cluster_.Kill(2);
+  cluster_.Kill(3);
+  std::deque<net::RawSocket> clicks;
+  for (int i = 0; i < 6; ++i) clicks.emplace_back(ports_[1]).Write(PostOf(R"({"action":"pause"})"));
+  clicks.front().ReadToEnd();
+  EXPECT_EQ(cluster_.Stop(1), 0) << cluster_.Output(1);
 }
 
 TEST_F(HttpPages, ShowWhatTheProcessDoes) {
@@ -185,6 +200,8 @@ TEST(Traces, GoToTheCollector) {
 
 TEST_F(HttpPages, CountWhatClientsDo) {
   Client client = cluster_.Connect();
+  ASSERT_TRUE(
+      Eventually(seconds(30), [&] { return cluster_.CaughtUp(client) && Settled(client); }));
   for (int i = 0; i < 200; ++i) {
     ASSERT_TRUE(client.Put("key-" + std::to_string(i), "value").ok());
   }
@@ -196,7 +213,10 @@ TEST_F(HttpPages, CountWhatClientsDo) {
     ASSERT_NE(found, std::string::npos) << page;
     writes += std::stoull(page.substr(found + name.size()));
   }
-  EXPECT_EQ(writes, 200U);
+  // The same, unless a put was so slow that it was sent again, and answered twice.
+  const std::vector<CallFigures> sent = client.Figures();
+  EXPECT_GE(writes, 200U);
+  EXPECT_LE(writes, std::ranges::find(sent, "write", &CallFigures::kind)->attempts);
   // Who asks and does not read holds up no stop.
   net::RawSocket lazy(ports_[1]);
   lazy.Write("GET /metrics?shards HTTP/1.1\r\n\r\n");

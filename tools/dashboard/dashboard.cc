@@ -113,14 +113,14 @@ void Dashboard::Work() {
       asked_.wait(lock, wanted);
     }
     if (stops_) break;
-    const std::vector<Asked> waiting = std::exchange(waiting_, {});
+    // One at a time: each may take seconds, and a stop waits for it.
+    const Asked asked = std::move(waiting_.front());
+    waiting_.pop_front();
     lock.unlock();
-    for (const Asked& asked : waiting) {
-      if (!asked.order.empty()) {
-        asked.reply(Act(asked));
-      } else {
-        asked.reply({.content_type = "application/json", .body = Look(asked)});
-      }
+    if (!asked.order.empty()) {
+      asked.reply(Act(asked));
+    } else {
+      asked.reply({.content_type = "application/json", .body = Look(asked)});
     }
     lock.lock();
   }

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -80,7 +81,7 @@ class Dashboard final : public server::MorePages {
   std::mutex mutex_;
   std::condition_variable asked_;
   // With mutex_.
-  std::vector<Asked> waiting_;
+  std::deque<Asked> waiting_;
   bool stops_ = false;
   std::thread worker_;
 };

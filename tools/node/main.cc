@@ -5,14 +5,18 @@
 
 #include <chrono>
 #include <cstdio>
+#include <exception>
 #include <functional>
+#include <future>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 
 #include "base/descriptors.h"
 #include "server/bring_back.h"
+#include "server/descriptors.h"
 #include "server/log_lines.h"
 #include "server/recover.h"
 #include "server/server.h"
@@ -31,8 +35,41 @@ int Fail(const Status& status, int exit_code) {
   return exit_code;
 }
 
+// Threads are started in many places, RocksDB among them, and none can go on without its own.
+void ExplainLackOfThreads() {
+  static const std::terminate_handler before = std::get_terminate();
+  std::set_terminate([] {
+    try {
+      if (const std::exception_ptr thrown = std::current_exception()) {
+        std::rethrow_exception(thrown);
+      }
+    } catch (const std::system_error& error) {
+      if (error.code() == std::errc::resource_unavailable_try_again) {
+        ::_exit(Fail({Code::kUnavailable,
+                      "cannot start a thread (raise `ulimit -u`, TasksMax of systemd or the pids "
+                      "limit of the container; see that memory is left for its stack)"},
+                     1));
+      }
+    } catch (...) {  // NOLINT(bugprone-empty-catch): the handler of before names it
+    }
+    before();
+  });
+}
+
+// Ends the process `limit` after `asked` is ready.
+void WatchStop(std::future<void> asked, std::chrono::nanoseconds limit) {
+  std::thread([asked = std::move(asked), limit] {
+    asked.wait();
+    std::this_thread::sleep_for(limit);
+    LOG(ERROR) << "the stop took too long; ending at once";
+    LogLines::Flush();
+    ::_exit(1);
+  }).detach();
+}
+
 // No node is started.
 int ChangeStopped(const ServerFlags& flags) {
+  RaiseDescriptorLimit();  // Each segment of the log is opened.
   const Result<std::string> done =
       flags.recover_cluster   ? RecoverCluster(flags.data_dir, flags.dry_run)
       : flags.bring_back != 0 ? BringBack(flags.data_dir, flags.bring_back, flags.dry_run)
@@ -44,6 +81,7 @@ int ChangeStopped(const ServerFlags& flags) {
 
 int Main(int argc, char** argv) {
   OpenStandardDescriptors();
+  ExplainLackOfThreads();
   // What is stored is nobody else's business, whatever the shell says.
   ::umask(0077);
   Signals::Block();
@@ -81,16 +119,13 @@ int Main(int argc, char** argv) {
     LogLines::Flush();
     return Fail(server.status(), 1);
   }
+  std::promise<void> stop_asked;
+  WatchStop(stop_asked.get_future(), flags->stop_timeout + kEndMax);  // While there are threads.
   std::function<void()> reload;
   if (!flags->tls.empty()) reload = [&server] { (*server)->ReloadCredentials(); };
   const std::string asked_by = signals.WaitUntilAsked(reload);  // Before the line gets its time.
   LOG(INFO) << "stopping on " << asked_by;
-  std::thread([limit = flags->stop_timeout + kEndMax] {
-    std::this_thread::sleep_for(limit);
-    LOG(ERROR) << "the stop took too long; ending at once";
-    LogLines::Flush();
-    ::_exit(1);
-  }).detach();
+  stop_asked.set_value();
   server->reset();
   LOG(INFO) << "stopped";
   return 0;

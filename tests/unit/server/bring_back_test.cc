@@ -190,5 +190,15 @@ TEST_F(BringBackTest, TermsLeapWhereOldCopiesAreAccepted) {
   EXPECT_EQ(after.self, before.self);
 }
 
+// The disk is mounted later, and its terms are then as they were.
+TEST_F(BringBackTest, OldCopiesAreNotAcceptedWithoutTheLog) {
+  fs::rename(path_ / "log", scratch_ / "unmounted");
+  fs::create_directory(path_ / "log");
+  for (const bool dry_run : {true, false}) {
+    EXPECT_THAT(AcceptOldCopies(path_.string(), dry_run).status().message(),
+                HasSubstr("mount the disk"));
+  }
+}
+
 }  // namespace
 }  // namespace ringfort::server
