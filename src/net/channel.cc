@@ -127,7 +127,9 @@ void Channel::Dial() {
 
 proto::Hello Channel::MakeHello() {
   proto::Hello hello = MakeClientHello(options_.cluster_name, options_.cluster_id);
-  if (options_.token == nullptr || !connection_->encrypted()) return hello;
+  // Not to a client of the same authority that listens here: it could show the token as its own.
+  const std::optional<auth::Identity>& shown = connection_->shown();
+  if (options_.token == nullptr || !shown || shown->node() == NodeId()) return hello;
   token_asked_at_ = loop_->Now();
   token_ = options_.token();
   hello.set_token(token_);

@@ -161,8 +161,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Resume();
 
   /// Closes unless these credentials take the certificate and the token that the other side has
-  /// shown, or shows in a handshake that is yet to end.
-  void Recheck(std::shared_ptr<const tls::Credentials> credentials);
+  /// shown, or shows in a handshake that is yet to end. Looks after `wait`.
+  void Recheck(std::shared_ptr<const tls::Credentials> credentials, Duration wait = Duration(0));
   /// Closes; what was not written is dropped.
   void Close(Status why);
   /// Writes what waits and then a Goodbye with `why`, and closes once the other side has, or after
@@ -253,6 +253,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ShutSocket();
   /// Lets the socket go when neither reading nor writing needs it any more.
   void LetGo();
+  /// After the handshake.
+  void CloseUnlessTakenBy(const tls::Credentials& credentials);
   [[nodiscard]] CloseReason NoTls(const std::string& why) const;
   CloseReason ReasonFor(ErrorCode error) const;
 
@@ -276,7 +278,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool securing_ = false;
   bool encrypted_ = false;
   std::optional<auth::Identity> shown_;
-  /// Of a Recheck that came before the end of the handshake.
+  /// Of the newest Recheck, until its wait or the handshake has ended.
   std::shared_ptr<const tls::Credentials> rechecks_by_;
   Status deadline_status_;
   /// Changes whenever the deadline is set or cleared.

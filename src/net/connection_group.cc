@@ -53,7 +53,11 @@ std::vector<std::shared_ptr<Connection>> ConnectionGroup::MembersLocked() const 
 }
 
 void ConnectionGroup::Recheck(const std::shared_ptr<const tls::Credentials>& credentials) {
-  for (const auto& connection : Members()) connection->Recheck(credentials);
+  Duration wait{0};
+  for (const auto& connection : Members()) {
+    connection->Recheck(credentials, wait);
+    wait += kRecheckPause;
+  }
 }
 
 std::uint64_t ConnectionGroup::waiting_bytes() const {

@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/time.h"
 #include "ringfort/status.h"
 #include "tls/credentials.h"
 
@@ -29,7 +30,9 @@ class ConnectionGroup {
   /// within half a second. Their loops must be running; not on a loop.
   void Shutdown(const Status& why);
 
-  /// As Connection::Recheck, each.
+  /// A check takes up to 0.3 ms: 10,000 at once would hold a loop for longer than a lease.
+  static constexpr Duration kRecheckPause = std::chrono::microseconds(500);
+  /// As Connection::Recheck, one after the other, with that pause.
   void Recheck(const std::shared_ptr<const tls::Credentials>& credentials);
 
   [[nodiscard]] std::size_t size() const;

@@ -160,21 +160,28 @@ bool Connection::EncryptNext() {
   return true;
 }
 
-void Connection::Recheck(std::shared_ptr<const tls::Credentials> credentials) {
+void Connection::Recheck(std::shared_ptr<const tls::Credentials> credentials, Duration wait) {
   const std::lock_guard lock(mutex_);
   if (outbox_shut_) return;
-  asio::post(loop_->context(), [self = shared_from_this(), credentials = std::move(credentials)] {
-    if (self->closed() || self->io_ == nullptr) return;
-    if (!self->encrypted_) {
-      self->rechecks_by_ = credentials;
-      return;
-    }
-    const bool takes_certificate = self->io_->tls->IsTakenBy(*credentials);
-    if (takes_certificate && self->handler_->IsTakenBy(*credentials)) return;
-    self->CloseGently(
-        {CloseReason::Kind::kUntrusted,
-         {Code::kUnauthenticated, NotTakenAnyMore(takes_certificate ? "token" : "certificate")}});
+  asio::post(loop_->context(), [self = shared_from_this(), by = std::move(credentials), wait] {
+    // Who asks on the loop may have read older credentials than those that wait: they stay.
+    if (wait == Duration(0) && self->encrypted_) return self->CloseUnlessTakenBy(*by);
+    self->rechecks_by_ = by;
+    self->loop_->RunAt(self->loop_->Now() + wait, [weak = std::weak_ptr(self)] {
+      const auto waited = weak.lock();
+      if (waited == nullptr || !waited->encrypted_ || waited->rechecks_by_ == nullptr) return;
+      waited->CloseUnlessTakenBy(*std::exchange(waited->rechecks_by_, nullptr));
+    });
   });
+}
+
+void Connection::CloseUnlessTakenBy(const tls::Credentials& credentials) {
+  if (closed() || io_ == nullptr) return;
+  const bool takes_certificate = io_->tls->IsTakenBy(credentials);
+  if (takes_certificate && handler_->IsTakenBy(credentials)) return;
+  CloseGently(
+      {CloseReason::Kind::kUntrusted,
+       {Code::kUnauthenticated, NotTakenAnyMore(takes_certificate ? "token" : "certificate")}});
 }
 
 }  // namespace ringfort::net

@@ -150,7 +150,7 @@ Status MakeAuthority(const std::string& dir, const std::string& cluster, std::ch
     return {Code::kInvalidArgument,
             "a cluster's name has 1 to 64 letters, digits, '.', '_' and '-' here"};
   }
-  // With the list of an earlier authority, new nodes would refuse everybody.
+  // With the list of an earlier authority, new nodes would not start.
   for (const char* file : {kCaFile, kCaKeyFile, kRevokedFile}) {
     if (Status status = CheckNotThere(dir + "/" + file); !status.ok()) return status;
   }

@@ -4,8 +4,10 @@
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "tls/files.h"
@@ -54,9 +56,82 @@ system_clock::time_point EndOf(const X509* certificate) {
   return at < system_clock::to_time_t(kNoEnd) ? system_clock::from_time_t(at) : kNoEnd;
 }
 
-/// What the certificate proves is asked only after its chain was found to be good.
-int VerifyChain(int good, X509_STORE_CTX* /*chain*/) {
-  return good;
+bool IsSignedBy(X509_CRL* list, const X509* authority) {
+  if (authority != nullptr && X509_CRL_verify(list, X509_get0_pubkey(authority)) == 1) return true;
+  static_cast<void>(LastError());
+  return false;
+}
+
+const X509* IssuerIn(const X509_STORE_CTX* check) {
+  return sk_X509_value(X509_STORE_CTX_get0_chain(check), 1);
+}
+
+/// What the trusted authorities make of a list.
+struct Signer {
+  /// One has the name that the list gives as its issuer's.
+  bool is_named = false;
+  /// The one that has signed it; null: none has.
+  Certificate certificate = nullptr;
+};
+
+Signer SignerOf(X509_CRL* list, X509_STORE* store) {
+  Signer signer;
+  STACK_OF(X509)* const all = X509_STORE_get1_all_certs(store);
+  while (Certificate one{sk_X509_pop(all)}) {
+    if (X509_NAME_cmp(X509_get_subject_name(one.get()), X509_CRL_get_issuer(list)) != 0) continue;
+    signer.is_named = true;
+    if (IsSignedBy(list, one.get())) signer.certificate = std::move(one);
+  }
+  sk_X509_free(all);
+  return signer;
+}
+
+/// The lists of revoked certificates by the issuer of the one that is checked. While one authority
+/// takes the place of another, both have one name: the key tells them apart.
+STACK_OF(X509_CRL) * ListsOfIssuer(const X509_STORE_CTX* check, const X509_NAME* name) {
+  STACK_OF(X509_CRL)* const lists = X509_STORE_CTX_get1_crls(check, name);
+  for (int i = sk_X509_CRL_num(lists) - 1; i >= 0; --i) {
+    if (!IsSignedBy(sk_X509_CRL_value(lists, i), IssuerIn(check))) {
+      X509_CRL_free(sk_X509_CRL_delete(lists, i));
+    }
+  }
+  return lists;
+}
+
+/// An issuer needs a list. But where all lists of its name are by earlier trusted authorities, it
+/// is new, and has revoked nothing yet. An earlier one is not excused: its list may have been
+/// overwritten.
+int VerifyChain(int good, X509_STORE_CTX* check) {
+  if (X509_STORE_CTX_get_error(check) != X509_V_ERR_UNABLE_TO_GET_CRL) return good;
+  STACK_OF(X509_CRL)* const lists =
+      X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(X509_STORE_CTX_get0_cert(check)));
+  const X509* const issuer = IssuerIn(check);
+  bool is_new = sk_X509_CRL_num(lists) > 0;
+  for (int i = 0; is_new && i < sk_X509_CRL_num(lists); ++i) {
+    X509_CRL* const list = sk_X509_CRL_value(lists, i);
+    const Certificate signer = SignerOf(list, X509_STORE_CTX_get0_store(check)).certificate;
+    is_new = issuer != nullptr && signer != nullptr && !IsSignedBy(list, issuer) &&
+             ASN1_TIME_compare(X509_get0_notBefore(issuer), X509_get0_notBefore(signer.get())) >= 0;
+  }
+  sk_X509_CRL_pop_free(lists, X509_CRL_free);
+  if (!is_new) return good;
+  X509_STORE_CTX_set_error(check, X509_V_OK);
+  return 1;
+}
+
+/// A list that is damaged, or of an earlier authority of the same name, would shut everybody out.
+bool HasFalseList(X509_STORE* store) {
+  const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(store);
+  std::vector<X509_CRL*> lists;  // First all: a look at the store sorts its objects.
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
+    if (X509_CRL* list = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(objects, i))) {
+      lists.push_back(list);
+    }
+  }
+  return std::ranges::any_of(lists, [store](X509_CRL* list) {
+    const Signer signer = SignerOf(list, store);
+    return signer.is_named && signer.certificate == nullptr;
+  });
 }
 
 /// Where the certificate's file has no intermediate authorities, takes them from the trusted ones.
@@ -98,7 +173,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, VerifyChain);
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
 
   const std::string ca = dir + "/" + kCaFile;
   if (const auto text = ReadFile(ca); !text.ok()) {
@@ -113,7 +188,13 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
     if (SSL_CTX_load_verify_file(context, revoked.c_str()) != 1) {
       return Unusable(revoked, LastError());
     }
+    if (HasFalseList(store)) {
+      return Unusable(revoked, "a list in it is not signed by an authority in " + ca +
+                                   " (copy it again; take that of an earlier authority out)");
+    }
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+    X509_STORE_set_lookup_crls(store, ListsOfIssuer);
+    X509_STORE_set_verify_cb(store, VerifyChain);
   }
   if (Status status = loaded->LoadOwn(dir); !status.ok()) return status;
   Result<TokenKeys> keys = TokenKeys::Load(dir + "/" + kTokenKeysDir);

@@ -1,5 +1,7 @@
 #include "tls/session.h"
 
+#include <openssl/err.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -12,6 +14,9 @@ namespace {
 constexpr std::size_t kKeptBytes = std::size_t{8} << 10;
 /// Around what is written in one record, at most.
 constexpr std::size_t kRecordBytes = 256;
+/// The other side may change its key so often, and once more for each MiB that it has sent. RFC
+/// 8446 (section 5.5) asks for it after millions of records.
+constexpr std::uint64_t kKeyUpdatesFree = 8;
 
 }  // namespace
 
@@ -57,12 +62,27 @@ Session::Session(const Credentials& credentials, Side side) : ssl_(credentials.N
   RF_CHECK(memory != nullptr);
   BIO_set_data(memory, &memory_);
   SSL_set_bio(ssl_.get(), memory, memory);  // Whose it is now.
+  SSL_set_msg_callback_arg(ssl_.get(), this);
+  SSL_set_msg_callback(ssl_.get(), [](int is_sent, int /*version*/, int type, const void* message,
+                                      std::size_t size, SSL* /*ssl*/, void* session) {
+    if (is_sent != 0 || type != SSL3_RT_HANDSHAKE || size == 0) return;
+    if (*static_cast<const unsigned char*>(message) != SSL3_MT_KEY_UPDATE) return;
+    static_cast<Session*>(session)->OnKeyUpdate();
+  });
   // Who dials has few connections: its 34 KiB of buffers need not be made anew for each record.
   if (side == Side::kDials) SSL_clear_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS);
   side == Side::kDials ? SSL_set_connect_state(ssl_.get()) : SSL_set_accept_state(ssl_.get());
 }
 
+// Each takes 27 bytes and 10 us, and gives no frame by which its sender could be held back.
+void Session::OnKeyUpdate() {
+  if (++key_updates_ <= kKeyUpdatesFree + (read_bytes_ >> 20)) return;
+  why_ = "it changes its key again and again";
+  memory_.taken = memory_.in.size();
+}
+
 Session::Progress Session::Shake() {
+  ERR_clear_error();  // What the application has left on this thread is not of this session.
   const int done = SSL_do_handshake(ssl_.get());
   if (done == 1) return Progress::kDone;
   if (SSL_get_error(ssl_.get(), done) == SSL_ERROR_WANT_READ) return Progress::kNeedsMore;
@@ -86,11 +106,13 @@ std::size_t Session::Read(std::span<char> room) {
       bytes += more;
       continue;
     }
-    const int error = SSL_get_error(ssl_.get(), 0);
-    if (error == SSL_ERROR_ZERO_RETURN) ended_ = true;
-    if (error != SSL_ERROR_ZERO_RETURN && error != SSL_ERROR_WANT_READ) why_ = LastError();
+    // Not by SSL_get_error, which tells of any error that the application has left on this thread.
+    if (SSL_want_read(ssl_.get())) break;
+    ended_ = SSL_get_error(ssl_.get(), 0) == SSL_ERROR_ZERO_RETURN;
+    if (!ended_) why_ = LastError();
     break;
   }
+  read_bytes_ += bytes;
   // Thousands of clients have nothing to say most of the time.
   if (memory_.taken == memory_.in.size() && memory_.in.capacity() > kKeptBytes) {
     std::string().swap(memory_.in);

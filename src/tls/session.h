@@ -62,9 +62,13 @@ class Session {
     std::string out;
   };
   static const BIO_METHOD* MemoryMethod();
+  void OnKeyUpdate();
 
   Memory memory_;
   std::unique_ptr<SSL, Freer<SSL_free>> ssl_;
+  /// Of the other side: what it has said, and how often it has changed its key.
+  std::uint64_t read_bytes_ = 0;
+  std::uint64_t key_updates_ = 0;
   bool ended_ = false;
   std::string why_;
 };

@@ -136,6 +136,15 @@ class ToolsTest(unittest.TestCase):
             self.assertRaises(KeyboardInterrupt, store.get, "key", timeout=20)
             self.assertLess(time.monotonic() - began, 10)
 
+    def test_a_new_key_for_tokens_brings_no_withdrawn_one_back(self):
+        certs = self.cluster.certs
+        self.Ctl("token", "key", certs, "leaked")
+        keys = certs / "node-1" / "token-keys"
+        (keys / "leaked.pem").unlink()
+        self.Ctl("token", "key", certs, "next")
+        self.assertTrue((keys / "next.pem").exists())
+        self.assertFalse((keys / "leaked.pem").exists())
+
     @unittest.skipIf(SANITIZED, "the interpreter has no sanitizer")
     def test_python_renews_a_minted_token(self):
         ringfort = importlib.import_module("ringfort")

@@ -2,11 +2,13 @@
 #include "net/trust.h"
 
 #include <gmock/gmock.h>
+#include <openssl/pem.h>
 
 #include <deque>
 #include <functional>
 #include <memory>
 
+#include "net/channel.h"
 #include "net/connection_group.h"
 #include "net/server.h"
 #include "tests/unit/net/loopback.h"
@@ -357,6 +359,29 @@ TEST_F(TrustTest, ARevocationCountsForWhoHadConnectedAndSaidNothing) {
   EXPECT_THAT(events_.Next(), testing::Optional(HasSubstr("not taken any more")));
 }
 
+// 10,000 at once held the loops for longer than an election timeout.
+TEST_F(TrustTest, NewFilesAreHeldAgainstOneConnectionAfterTheOther) {
+  OpenWithTls();
+  const std::string dir = Make(auth::Role::kReadWrite, "ada");
+  const auto credentials = tls::Credentials::Load(dir).value();
+  constexpr int kClients = 100;
+  std::deque<RawTls> clients;
+  for (int i = 0; i < kClients; ++i) {
+    RawTls& client = clients.emplace_back(listener_->port(), *credentials);
+    client.socket.Write(client.Seal(FrameType::kHello, HelloOfClient()));
+    client.socket.ReadBytes();
+  }
+  ASSERT_TRUE(tls::Revoke(dir_, dir).ok());
+  std::filesystem::copy(dir_ + "/" + tls::kRevokedFile, dir_ + "/1");
+  const auto began = std::chrono::steady_clock::now();
+  Reload();
+  for (int i = 0; i < kClients; ++i) {
+    ASSERT_THAT(events_.Next(), testing::Optional(HasSubstr("not taken any more"))) << i;
+  }
+  EXPECT_GE(std::chrono::steady_clock::now() - began,
+            (kClients - 1) * ConnectionGroup::kRecheckPause);
+}
+
 TEST_F(TrustTest, TokensEndWithTheKeyThatSignedThem) {
   ASSERT_TRUE(tls::MakeTokenKey(dir_ + "/1", "issuer").ok());
   OpenWithTls();
@@ -445,6 +470,38 @@ TEST_F(TrustTest, ATokenStandsForACertificate) {
   const std::string token = TokenOf("visitor");
   EXPECT_TRUE(Ask(HelloOfClient(token), ada).ok());
   EXPECT_FALSE(Ask(HelloOfClient(token.substr(0, token.size() - 2)), ada).ok());
+}
+
+// Other authorities than ours let every workload listen, and it may get the address of a node.
+TEST_F(TrustTest, ATokenIsShownToNodesOnly) {
+  const std::string eve = Make(auth::Role::kGuest, "eve");
+  {
+    const std::string path = eve + "/" + tls::kCertificateFile;
+    const tls::Bio in(BIO_new_file(path.c_str(), "r"));
+    const tls::Bio key_in(BIO_new_file((dir_ + "/" + tls::kCaKeyFile).c_str(), "r"));
+    const tls::Certificate own(PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr));
+    const tls::Key key(PEM_read_bio_PrivateKey(key_in.get(), nullptr, nullptr, nullptr));
+    X509_EXTENSION_free(
+        X509_delete_ext(own.get(), X509_get_ext_by_NID(own.get(), NID_ext_key_usage, -1)));
+    X509_sign(own.get(), key.get(), EVP_sha256());
+    PEM_write_bio_X509(tls::Bio(BIO_new_file(path.c_str(), "w")).get(), own.get());
+  }
+  Open({.keyring = *tls::Keyring::Open(eve)});
+  int shown = 0;
+  Channel::Options options;
+  options.keyring = *tls::Keyring::Open(Make(auth::Role::kReadWrite, "ada"));
+  options.token = [&shown] { return std::to_string(++shown); };
+  const auto channel =
+      std::make_shared<Channel>(&loop_, &group_, Address{"127.0.0.1", port_}, std::move(options));
+  Mailbox<Status> answers;
+  RunOn(&loop_, [&] {
+    channel->Call(proto::Request(), [&answers](const Result<proto::Response>& answer) {
+      answers.Put(answer.status());
+    });
+  });
+  EXPECT_THAT(answers.Next().value().message(), HasSubstr("has the certificate of"));
+  RunOn(&loop_, [&] { channel->Close({Code::kCancelled, "heard"}); });
+  EXPECT_EQ(shown, 0);
 }
 
 TEST_F(TrustTest, WithoutTlsASecretTellsNodesFromStrangers) {

@@ -107,6 +107,18 @@ TEST_F(CredentialsTest, ANodeStaysItselfWhateverItsFilesSay) {
   EXPECT_EQ((*keyring)->current()->own()->name, "1");
 }
 
+// Passed over, it would revoke nobody, and without a word.
+TEST_F(CredentialsTest, AListThatTheAuthorityHasNotSignedIsRefused) {
+  const std::string other = dir_ + "/other";
+  const std::chrono::hours life(1);
+  ASSERT_TRUE(MakeAuthority(other, "shop", life).ok());
+  ASSERT_TRUE(MakeCertificate(other, other + "/eve", {.name = "eve"}, life).ok());
+  ASSERT_TRUE(Revoke(other, other + "/eve").ok());
+  const std::string dir = Make(auth::Role::kNode, "1");
+  fs::copy(other + "/" + kRevokedFile, dir);
+  EXPECT_THAT(Credentials::Load(dir).status().message(), HasSubstr("not signed by an authority"));
+}
+
 TEST_F(CredentialsTest, NothingIsMadeTwice) {
   EXPECT_EQ(MakeAuthority(dir_, "shop", std::chrono::hours(1)).code(), Code::kConditionFailed);
   Make(auth::Role::kReadOnly, "ada");

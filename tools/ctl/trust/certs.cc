@@ -61,13 +61,14 @@ std::string TimeText(system_clock::time_point at) {
   return text;
 }
 
-/// So that nodes know the issuers of tokens, whenever they were made.
-Status CopyTokenKeys(const std::string& from, const std::string& to) {
+/// So that nodes know the issuers of tokens, whenever they were made. `only`: the one of that name.
+Status CopyTokenKeys(const std::string& from, const std::string& to, const std::string& only = "") {
   std::error_code error;
   const fs::path keys = fs::path(from) / tls::kTokenKeysDir;
   if (!fs::exists(keys, error)) return Status::Ok();
   fs::create_directories(fs::path(to) / tls::kTokenKeysDir, error);
   for (const auto& key : fs::directory_iterator(keys, error)) {
+    if (!only.empty() && key.path().stem() != only) continue;
     fs::copy_file(key.path(), fs::path(to) / tls::kTokenKeysDir / key.path().filename(),
                   fs::copy_options::overwrite_existing, error);
     if (error) break;
@@ -161,7 +162,10 @@ int RunTokenKey(const cli::CommandLine& line, Terminal& terminal) {
   std::error_code error;
   for (const auto& beside : fs::directory_iterator(dir, error)) {
     const bool is_node = beside.path().filename().string().starts_with("node-");
-    if (made.ok() && is_node && beside.is_directory()) made = CopyTokenKeys(dir, beside.path());
+    // Not the others: one may have been taken from the nodes because it is no secret any more.
+    if (made.ok() && is_node && beside.is_directory()) {
+      made = CopyTokenKeys(dir, beside.path(), name);
+    }
   }
   if (!made.ok()) return Fail(line, terminal, made);
   terminal.out << "made " << dir << "/" << name << ".key, which signs tokens. Nodes need " << dir
