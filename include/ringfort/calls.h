@@ -208,8 +208,8 @@ class Batch {
     change.range = std::move(range);
     return Add(std::move(change));
   }
-  /// The result says what each change found. The values have at most 8 MiB together, or nothing
-  /// happens: kTooLarge.
+  /// The result says what each change found. The values have at most 8 MiB together, those that
+  /// are touched counted twice, or nothing happens: kTooLarge.
   Batch& ReturnPrevious() {
     returns_previous_ = true;
     return *this;
@@ -401,7 +401,8 @@ struct ClientOptions {
   std::vector<std::string> seeds = {};
   /// For Connect and for every call that does not bring its own. 1 ms to one day.
   std::chrono::milliseconds timeout{5000};
-  /// Keys and values of calls without an answer yet; more is refused at once with kOverloaded.
+  /// Keys and values of calls without an answer yet; more is refused at once with kOverloaded,
+  /// a call that alone is more with kTooLarge. Those of PutMany and DeleteMany count twice.
   std::size_t pending_bytes_max = std::size_t{256} << 20;
   WhenBusy when_busy = WhenBusy::kWait;
   /// For every write, whatever its own options say.

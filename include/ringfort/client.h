@@ -107,7 +107,8 @@ class RINGFORT_EXPORT Client {
 
   /// kNotFound when there is no such entry.
   Result<Found> Get(const Key& key, const GetOptions& options = {});
-  /// Many keys at once, in parallel; one result for each key, in the order of `keys`.
+  /// Many keys at once, in parallel; one result for each key, in the order of `keys`. They are
+  /// not of one moment, and may show half of a batch: a page of Scan does not.
   std::vector<Result<Found>> MultiGet(const std::vector<Key>& keys, const GetOptions& options = {});
   /// Returns the entry's new version.
   Result<Version> Put(const Key& key, std::string_view value, const PutOptions& options = {});
@@ -140,6 +141,7 @@ class RINGFORT_EXPORT Client {
   Result<ScanPage> Scan(std::string_view shard_key, const ScanRange& range = {},
                         const ScanOptions& options = {});
   /// One page of the whole store. `resume` is empty for the first, then the last page's `resume`.
+  /// With kAnyReplica, a follower judges times to live as of its shard's last write.
   Result<ScanAllPage> ScanAll(std::string_view resume = {}, const ScanOptions& options = {});
 
   void AsyncGet(const Key& key, const GetOptions& options, Callback<Result<Found>> callback);

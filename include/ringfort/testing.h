@@ -46,6 +46,7 @@ struct TestClusterOptions {
 /// bounds: a test cannot go on. Not to be called in a callback of a client.
 class TestCluster {
  public:
+  /// Every shard has a primary when it returns.
   explicit TestCluster(const TestClusterOptions& options = {});
   /// Clients that are still there find no node any more.
   ~TestCluster();
@@ -64,7 +65,7 @@ class TestCluster {
   /// The next call of any client that reads or writes data ends by this error. Its effect says what
   /// happens: by kNotApplied no node hears of the call; else it is done, and its caller does not
   /// learn it. Again: the call after that. Of a call on many keys it is one part, those of one
-  /// shard.
+  /// shard. Only the caller sees the error: `on_call` and Client::Figures do not.
   void FailNext(const Status& error);
   /// The next such call takes so much longer.
   void DelayNext(std::chrono::milliseconds by);

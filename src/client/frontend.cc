@@ -61,6 +61,12 @@ Status Frontend::Reserve(std::size_t bytes) {
   const std::size_t before = pending_bytes_.fetch_add(bytes, std::memory_order_relaxed);
   if (before + bytes <= options_.pending_bytes_max) return {};
   Release(bytes);
+  if (bytes > options_.pending_bytes_max) {  // To wait would not help.
+    return {Code::kTooLarge, "the call would hold " + std::to_string(bytes) +
+                                 " bytes, and all together may hold " +
+                                 std::to_string(options_.pending_bytes_max) +
+                                 " (give fewer entries at once, or raise pending_bytes_max)"};
+  }
   return {Code::kOverloaded, "calls without an answer hold " + std::to_string(before) + " of " +
                                  std::to_string(options_.pending_bytes_max) +
                                  " bytes (wait for some, or raise pending_bytes_max)"};

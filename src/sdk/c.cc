@@ -36,10 +36,11 @@ struct ringfort_client {
     std::string text;
   };
 
-  ringfort::Client client;
   std::shared_ptr<Token> token;
   /// Shared by its calls: a mark takes a page of memory.
   std::shared_ptr<const ringfort::ForkMark> fork_mark = std::make_shared<ringfort::ForkMark>();
+  /// Last: its end runs callbacks, which may use the others.
+  ringfort::Client client;
 };
 
 struct ringfort_batch {
@@ -211,7 +212,7 @@ ringfort_call* ringfort_connect(const char* seeds, const ringfort_options* optio
     }
     Result<ringfort::Client> connected = ringfort::Client::Connect(std::move(wanted));
     const Status status = connected.status();
-    if (status.ok()) *client = new ringfort_client{*std::move(connected), token};
+    if (status.ok()) *client = new ringfort_client{.token = token, .client = *std::move(connected)};
     done(status);
   });
 }
@@ -263,9 +264,8 @@ ringfort_call* ringfort_delete(ringfort_client* client, ringfort_key key,
 
 ringfort_call* ringfort_delete_range(ringfort_client* client, ringfort_bytes shard_key,
                                      const ringfort_range* range, const ringfort_options* options) {
-  return Begin(client, options, 0, [&](const ringfort_options& read, auto done) {
-    client->client.AsyncDeleteRange(ViewOf(shard_key), RangeOf(range), {.timeout = TimeoutOf(read)},
-                                    done);
+  return Begin(client, options, kWrites, [&](const ringfort_options& read, auto done) {
+    client->client.AsyncDeleteRange(ViewOf(shard_key), RangeOf(range), CallOf(read), done);
   });
 }
 
@@ -352,8 +352,9 @@ void ringfort_batch_free(ringfort_batch* batch) {
 
 void ringfort_batch_put(ringfort_batch* batch, ringfort_bytes sort_key, ringfort_bytes value,
                         const ringfort_options* options) {
-  AddTo(batch, options, kConditions, [&](const ringfort_options& read) {
-    batch->batch.Put(TextOf(sort_key), TextOf(value), ConditionOf(read), TtlOf(read));
+  AddTo(batch, options, kConditions | RINGFORT_KEEP_TTL, [&](const ringfort_options& read) {
+    batch->batch.Put(TextOf(sort_key), TextOf(value), ConditionOf(read), TtlOf(read),
+                     (read.flags & RINGFORT_KEEP_TTL) != 0);
   });
 }
 

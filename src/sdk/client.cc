@@ -4,7 +4,6 @@
 #include <condition_variable>
 #include <mutex>
 #include <optional>
-#include <random>
 #include <type_traits>
 #include <utility>
 
@@ -67,11 +66,6 @@ T Refused(Status why, std::size_t results) {
   }
 }
 
-std::uint64_t DrawSeed() {
-  std::random_device device;
-  return (std::uint64_t{device()} << 32) | device();
-}
-
 }  // namespace
 
 class Client::Impl {
@@ -80,7 +74,7 @@ class Client::Impl {
       : options_(options),
         host_(std::move(host)),
         loop_(host_->loop()),
-        engine_(host_->MakeEngine(DrawSeed())) {}
+        engine_(host_->MakeEngine()) {}
 
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;

@@ -21,7 +21,7 @@ class Host {
   virtual env::Loop& loop() = 0;
   [[nodiscard]] virtual bool on_thread() const = 0;
   /// Once. The engine ends on the loop, before Shutdown().
-  virtual std::unique_ptr<client::Engine> MakeEngine(std::uint64_t seed) = 0;
+  virtual std::unique_ptr<client::Engine> MakeEngine() = 0;
   /// From now on only nodes of this cluster are asked. On the loop.
   virtual void SetCluster(ClusterId cluster) = 0;
   /// A thread is about to ask for something and to wait for it, and has it. Any thread.

@@ -1,3 +1,4 @@
+#include <random>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -15,7 +16,9 @@ class NetHost final : public Host {
   explicit NetHost(NetDialer::Credentials credentials) : dialer_(loop_, std::move(credentials)) {}
   env::Loop& loop() override { return loop_; }
   [[nodiscard]] bool on_thread() const override { return loop_.on_thread(); }
-  std::unique_ptr<client::Engine> MakeEngine(std::uint64_t seed) override {
+  std::unique_ptr<client::Engine> MakeEngine() override {
+    std::random_device device;
+    const std::uint64_t seed = (std::uint64_t{device()} << 32) | device();
     return std::make_unique<client::Engine>(loop_, dialer_, client::Tuning(), seed);
   }
   void SetCluster(ClusterId cluster) override { dialer_.SetCluster(cluster); }

@@ -58,7 +58,10 @@ void DisturbedEngine::Start(std::unique_ptr<client::Call> call) {
       if (error.effect() == Effect::kNotApplied) return call->done(error);
       if (!call->is_write && !call->is_change) error.set_effect(Effect::kNotApplied);
       call->done = [done = std::move(call->done), error](const Result<proto::Response>& answer) {
-        done(answer.ok() ? error : answer.status());
+        const Code code = answer.status().code();
+        const bool was_judged =
+            answer.ok() || code == Code::kConditionFailed || code == Code::kNotFound;
+        done(was_judged ? error : answer.status());
       };
     }
   }
@@ -91,7 +94,9 @@ ClientHost::ClientHost(std::shared_ptr<World> world) : world_(std::move(world)) 
   });
 }
 
-std::unique_ptr<client::Engine> ClientHost::MakeEngine(std::uint64_t seed) {
+std::unique_ptr<client::Engine> ClientHost::MakeEngine() {
+  std::uint64_t seed = 0;
+  world_->Do([this, &seed] { seed = world_->DrawRandom().Next(); });
   return std::make_unique<DisturbedEngine>(world_.get(), loop_.get(), dialer_.get(), seed);
 }
 

@@ -66,7 +66,7 @@ class ClientHost final : public sdk::Host {
   explicit ClientHost(std::shared_ptr<World> world);
   env::Loop& loop() override { return *loop_; }
   [[nodiscard]] bool on_thread() const override { return world_->on_thread(); }
-  std::unique_ptr<client::Engine> MakeEngine(std::uint64_t seed) override;
+  std::unique_ptr<client::Engine> MakeEngine() override;
   void SetCluster(ClusterId /*cluster*/) override {}  // There is no other.
   void BeginWait() override { world_->AddWaiting(1); }
   void EndWait() override { world_->AddWaiting(-1); }

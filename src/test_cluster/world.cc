@@ -37,13 +37,20 @@ ring::ClusterConfig ConfigOf(const TestClusterOptions& options) {
 
 World::World(const TestClusterOptions& options)
     : random_(options.seed), config_(ConfigOf(options)) {
-  now_ = events_.now().time_since_epoch().count();
   for (const ring::NodeInfo& node : config_.nodes) {
     seeds_.push_back(node.address);
     machines_.push_back(
         std::make_unique<sim::Machine>(&events_, &links_, &config_, node.id, random_.Fork()));
     machines_.back()->Start();
   }
+  // It is founded by all nodes together, and a test may kill one first of all.
+  const MonotonicTime latest = events_.now() + kLivedThrough;
+  while (std::ranges::count(Primaries(), 0U) > 0) {
+    RF_CHECK(events_.now() < latest) << "the test's cluster does not come up";
+    events_.RunUntil(events_.now() + 100ms);
+  }
+  begin_ = events_.now();
+  now_ = begin_.time_since_epoch().count();
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -121,8 +128,11 @@ void World::Pass(std::chrono::milliseconds time) {
 }
 
 std::uint32_t World::PrimaryOf(std::string_view shard_key) {
-  const std::uint32_t shard = ring::ShardOf(shard_key, config_.shards).value();
-  std::uint32_t primary = 0;
+  return Primaries()[ring::ShardOf(shard_key, config_.shards).value()];
+}
+
+std::vector<std::uint32_t> World::Primaries() {
+  std::vector<std::uint32_t> primaries(config_.shards);
   std::size_t asked = 0;
   const auto answered = std::make_shared<std::size_t>(0);
   for (std::uint32_t node = 1; node <= machines_.size(); ++node) {
@@ -132,17 +142,18 @@ std::uint32_t World::PrimaryOf(std::string_view shard_key) {
     std::vector<node::Incoming> batch(1);
     batch[0].request.mutable_get_node_status();
     batch[0].request.set_timeout_ms(1000);
-    batch[0].reply = [&primary, answered, node, shard](const proto::Response& response) {
+    batch[0].reply = [&primaries, answered, node](const proto::Response& response) {
       ++*answered;
       for (const proto::ReplicaStatus& replica : response.node_status().replicas()) {
-        if (replica.shard() == shard && replica.serving()) primary = node;
+        if (replica.shard() < primaries.size() && replica.serving())
+          primaries[replica.shard()] = node;
       }
     };
     listener.node->Handle(std::move(batch));
   }
   events_.RunUntil(events_.now() + 1s, [&] { return *answered == asked; });
   RF_CHECK(*answered == asked) << "a node of the test's cluster does not say how it is";
-  return primary;
+  return primaries;
 }
 
 void World::KillAll() {

@@ -72,6 +72,8 @@ class World {
   Faults& faults() { return faults_; }
 
  private:
+  /// By shard; 0: nobody leads it.
+  std::vector<std::uint32_t> Primaries();
   void Run();
   /// Somebody waits for time to pass.
   [[nodiscard]] bool NeedsTime() const;
@@ -86,7 +88,7 @@ class World {
 
   // Of the world's thread.
   sim::Events events_{/*prints=*/false};
-  const MonotonicTime begin_ = events_.now();
+  MonotonicTime begin_;
   Random random_;
   ring::ClusterConfig config_;
   std::vector<std::string> seeds_;

@@ -133,6 +133,7 @@ static void Ranges(ringfort_client* client) {
   END(ringfort_delete_range(client, ringfort_text("r"), &range, NULL), RINGFORT_OK);
   END(ringfort_get(client, ringfort_text_key("r", "a/1"), NULL), RINGFORT_NOT_FOUND);
   END(ringfort_get(client, ringfort_text_key("r", "b"), NULL), RINGFORT_OK);
+  options.flags = RINGFORT_AT_LEAST_ONCE;
   END(ringfort_delete_range(client, ringfort_text("r"), &range, &options), RINGFORT_OK);
 }
 

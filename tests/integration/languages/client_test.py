@@ -148,6 +148,19 @@ class ClientTest(unittest.TestCase):
         with self.assertRaises(ringfort.InvalidArgument):
             list(self.store.scan("n", page=0))
 
+    def test_keys_are_not_taken_apart(self):
+        self.store.put_many({("user:17", "name"): "Ada", "de": "Germany"})
+        found = self.store.get_many([("user:17", "name"), "de"])
+        self.assertEqual([one and one.value for one in found], [b"Ada", b"Germany"])
+        self.assertRaises(TypeError, self.store.put_many, ("de", "fr"))
+        self.assertRaises(TypeError, self.store.get_many, "de")
+        self.assertRaises(TypeError, self.store.delete_many, "de")
+
+    def test_a_put_in_a_batch_keeps_a_time_to_live(self):
+        self.store.put(("lasts", "a"), "1", ttl=60)
+        self.store.write(ringfort.Batch("lasts").put("a", "2", keep_ttl=True))
+        self.assertIsNotNone(self.store.get(("lasts", "a")).ttl)
+
     def test_a_child_of_fork_connects_anew(self):
         self.store.put("forked", "1")
         child = os.fork()

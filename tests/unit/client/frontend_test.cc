@@ -340,6 +340,8 @@ TEST_F(FrontendTest, MoreThanMayBePendingIsRefusedAtOnce) {
     EXPECT_TRUE(Wait(Put("k", std::string(900'000, 'v'))).ok());
     EXPECT_TRUE(Wait(MultiGet({"k"}))[0].ok());
   }
+  EXPECT_EQ(Wait(Put("k", std::string(2 << 20, 'v'))).status().code(), Code::kTooLarge)
+      << "who is told to try again would do so for ever";
 }
 
 TEST_F(FrontendTest, TheEndOfTheClientEndsItsCallsTruthfully) {

@@ -69,6 +69,18 @@ TEST_F(TestClusterTest, AFailedCallHasHappenedOrNotAsItsErrorSays) {
   const auto unknown = client_.Put("a", "2");
   EXPECT_EQ(unknown.status().effect(), Effect::kUnknown);
   EXPECT_EQ(client_.Get("a")->value, "2");
+
+  cluster_.FailNext({Code::kDeadlineExceeded, "a test", Effect::kUnknown});
+  EXPECT_EQ(client_.Put("a", "3", {.if_absent = true}).status().code(), Code::kDeadlineExceeded);
+}
+
+TEST(FreshTestCluster, ServesThoughANodeIsKilledFirstOfAll) {
+  TestCluster cluster;
+  EXPECT_EQ(cluster.Now(), 0ms);
+  cluster.Kill(cluster.PrimaryOf("a"));
+  Result<Client> client = cluster.Connect();
+  ASSERT_TRUE(client.ok()) << client.status().ToString();
+  EXPECT_TRUE(client->Put("a", "1").ok());
 }
 
 TEST_F(TestClusterTest, ADelayIsOneOfTheClustersTime) {

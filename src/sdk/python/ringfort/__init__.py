@@ -15,7 +15,7 @@ import ctypes
 import dataclasses
 import enum
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Optional, Union
 
 from ringfort import _c
@@ -151,9 +151,10 @@ class Batch:
         raise TypeError("a Batch cannot be copied or pickled (make another)")
 
     def put(self, sort_key: Text, value: Text, *, if_version: Optional[int] = None, if_absent: bool = False,
-            if_present: bool = False, ttl: Optional[float] = None) -> Batch:
+            if_present: bool = False, ttl: Optional[float] = None, keep_ttl: bool = False) -> Batch:
         _c.library.ringfort_batch_put(self._handle, _bytes(sort_key), _bytes(value),
-                                      _options(if_version=if_version, if_absent=if_absent, if_present=if_present, ttl=ttl))
+                                      _options(if_version=if_version, if_absent=if_absent, if_present=if_present,
+                                               ttl=ttl, keep_ttl=keep_ttl))
         return self
 
     def delete(self, sort_key: Text, *, if_version: Optional[int] = None, if_present: bool = False) -> Batch:
@@ -270,19 +271,20 @@ class Client:
     def get_many(self, keys: Iterable[Key], *, any_replica: bool = False, max_age: Optional[float] = None,
                  timeout: Optional[float] = None) -> "list[Union[Found, None, Error]]":
         """A result for each key, in their order. What failed is there as its error, not raised."""
-        return self._many("get_many", _c.Key, [_key(key) for key in keys],
+        return self._many("get_many", _c.Key, _keys(keys),
                           _options(timeout=timeout, any_replica=any_replica, max_age=max_age), _found)
 
-    def put_many(self, entries: "Iterable[tuple[Key, Text]]", *,
+    def put_many(self, entries: "Union[Mapping[Key, Text], Iterable[tuple[Key, Text]]]", *,
                  timeout: Optional[float] = None) -> "list[Union[int, Error]]":
         """Each entry is a put of its own, and has its version, or its error, in the result. Much cheaper than as many
         calls of `put`."""
-        given = [_c.Entry(_key(key), _bytes(value)) for key, value in entries]
+        pairs = entries.items() if isinstance(entries, Mapping) else entries
+        given = [_c.Entry(_key(key), _bytes(value)) for key, value in map(_several, pairs)]
         return self._many("put_many", _c.Entry, given, _options(timeout=timeout), _version)
 
     def delete_many(self, keys: Iterable[Key], *, timeout: Optional[float] = None) -> "list[Union[int, Error]]":
-        """The same for deletions."""
-        return self._many("delete_many", _c.Key, [_key(key) for key in keys], _options(timeout=timeout), _version)
+        """The same for deletions. `("a", "b")` is two keys here; one with a sort key is `[("a", "b")]`."""
+        return self._many("delete_many", _c.Key, _keys(keys), _options(timeout=timeout), _version)
 
     def scan(self, shard_key: Text, *, begin: Text = b"", end: Optional[Text] = None, prefix: Text = b"",
              reverse: bool = False, keys_only: bool = False, any_replica: bool = False,
@@ -404,6 +406,17 @@ def _bytes(text):
 
 def _range(begin, end, prefix, reverse=False):
     return _c.Range(_bytes(begin), _c.Bytes(None, 0) if end is None else _bytes(end), _bytes(prefix), int(reverse))
+
+
+def _several(things):
+    """A text would be taken apart without a word: "ab" as the keys "a" and "b"."""
+    if isinstance(things, (str, bytes, bytearray, memoryview)):
+        raise TypeError(f"a list of keys, or of (key, value), is wanted here, not {type(things).__name__}")
+    return things
+
+
+def _keys(keys):
+    return [_key(key) for key in _several(keys)]
 
 
 def _key(key):
