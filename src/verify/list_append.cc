@@ -73,10 +73,14 @@ class ListChecker {
 
   void CheckRealTime() {
     std::vector<const ListCall*> by_end;
+    std::vector<const ListCall*> by_start;
     for (const ListCall& call : calls_) {
       if (call.outcome == Outcome::kDone) by_end.push_back(&call);
+      // An append without an answer has no end, but it did not happen before its start.
+      const bool was_seen =
+          call.outcome == Outcome::kUnknown && call.appended && place_of_.contains(*call.appended);
+      if (call.outcome == Outcome::kDone || was_seen) by_start.push_back(&call);
     }
-    std::vector<const ListCall*> by_start = by_end;
     std::sort(by_end.begin(), by_end.end(),
               [](const ListCall* a, const ListCall* b) { return a->end_ns < b->end_ns; });
     auto ended = by_end.begin();
@@ -89,7 +93,7 @@ class ListChecker {
           LengthAfter(*call) < LengthAfter(*newest) + (call->appended ? 1 : 0)) {
         wrong_.push_back("stale: " + Describe(*call) + "; after " + Describe(*newest));
       }
-      if (!call->read) continue;
+      if (!call->read || call->outcome != Outcome::kDone) continue;
       for (const std::uint64_t element : *call->read) CheckOrigin(element, *call);
     }
   }

@@ -48,6 +48,10 @@ TEST(ListAppend, RealTimeCounts) {
               ElementsAre(HasSubstr("stale: ")));
   EXPECT_THAT(CheckLists({Append(10, 11, 1), Read(0, 1, {1}), Read(20, 21, {1})}),
               testing::Contains(HasSubstr("of the future")));
+  const ListCall unanswered = Append(5, 6, 2, Outcome::kUnknown);
+  EXPECT_THAT(CheckLists({Append(0, 1, 1), unanswered, Read(10, 11, {2, 1})}),
+              ElementsAre(HasSubstr("stale: ")));
+  EXPECT_THAT(CheckLists({unanswered, Append(7, 8, 1), Read(10, 11, {1, 2})}), IsEmpty());
 }
 
 TEST(ListAppend, NothingComesBetweenAReadAndItsAppend) {

@@ -224,9 +224,10 @@ void Verifier::AskAgainInTime(Round* round) {
   // Where it fails, the sums of the index so far may still come.
   const Result<std::uint64_t> index = client_.StartVerify(round->shard, {.timeout = timeout_});
   if (index.ok()) round->index = *index;
+  // A slow replica has just begun anew: it must get more time than it had.
+  round->patience = 2 * std::max(round->patience, now - round->begun);
   round->begun = now;
   round->again_at.reset();
-  round->patience *= 2;
 }
 
 void Verifier::AddUnchecked(std::uint32_t shard, const std::string& why) {
