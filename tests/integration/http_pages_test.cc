@@ -139,8 +139,12 @@ TEST_F(HttpPages, OrdersThatWaitHoldUpNoStop) {
   cluster_.Kill(2);
   cluster_.Kill(3);
   std::deque<net::RawSocket> clicks;
-  for (int i = 0; i < 6; ++i) clicks.emplace_back(ports_[1]).Write(PostOf(R"({"action":"pause"})"));
+  for (int i = 0; i < 6; ++i) {
+    clicks.emplace_back(ports_[1]).Write(PostOf(R"({"action":"pause"})"));
+    if (i == 0) std::this_thread::sleep_for(seconds(1));  // The others gather behind it.
+  }
   clicks.front().ReadToEnd();
+  std::this_thread::sleep_for(std::chrono::milliseconds(500));  // The next one is under way.
   EXPECT_EQ(cluster_.Stop(1), 0) << cluster_.Output(1);
 }
 
