@@ -17,7 +17,7 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
   endforeach()
   # These mostly wait, and measure no time: they share the machine, unless a sanitizer needs all of it.
   if(NOT RINGFORT_SANITIZE)
-    foreach(test addresses bad_input damaged_data growth http_pages loops lost_directory many_tables old_copy recovery verify)
+    foreach(test addresses bad_input damaged_data growth loops lost_directory many_tables old_copy recovery verify)
       set_tests_properties(integration_${test} PROPERTIES RUN_SERIAL FALSE)
     endforeach()
   endif()

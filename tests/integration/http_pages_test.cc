@@ -1,7 +1,6 @@
 // What operators' tools see of real nodes over HTTP.
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <array>
 #include <chrono>
 #include <deque>
@@ -217,10 +216,7 @@ TEST_F(HttpPages, CountWhatClientsDo) {
     ASSERT_NE(found, std::string::npos) << page;
     writes += std::stoull(page.substr(found + name.size()));
   }
-  // The same, unless a put was so slow that it was sent again, and answered twice.
-  const std::vector<CallFigures> sent = client.Figures();
-  EXPECT_GE(writes, 200U);
-  EXPECT_LE(writes, std::ranges::find(sent, "write", &CallFigures::kind)->attempts);
+  EXPECT_EQ(writes, 200U);
   // Who asks and does not read holds up no stop.
   net::RawSocket lazy(ports_[1]);
   lazy.Write("GET /metrics?shards HTTP/1.1\r\n\r\n");
