@@ -9,8 +9,6 @@ namespace {
 
 /// A clock that was set back is believed after so long, and after twice as long at the latest.
 constexpr Duration kHeardFor = std::chrono::seconds(10);
-/// Of two nodes, whose clocks have no median.
-constexpr std::int64_t kApartMaxUs = 1'000'000;
 
 std::int64_t Microseconds(MonotonicTime now) {
   return std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
@@ -62,17 +60,18 @@ void ClusterClock::Publish() {
     if (heard.ahead() != kNothing) known.push_back(heard.ahead());
   }
   std::sort(known.begin(), known.end());
-  const std::int64_t high = known[known.size() / 2];
-  const std::int64_t low = known[(known.size() - 1) / 2];
-  const bool agreed = 2 * known.size() > peers_.size() + 1 && high - low <= kApartMaxUs;
-  ahead_ = 2 * (agreed ? low : known.back()) + (agreed ? 1 : 0);
+  const bool is_alone = known.size() == 1 && !peers_.empty();
+  lower_ = is_alone ? kNothing : known[(known.size() - 1) / 2];
+  upper_ = known[known.size() / 2];
 }
 
 replica::TimeOfDay ClusterClock::Read(MonotonicTime now) const {
-  const std::int64_t ahead = ahead_;
-  const bool agreed = (ahead & 1) != 0;
-  const std::int64_t time = (ahead - (agreed ? 1 : 0)) / 2 + Microseconds(now);
-  return {ShardTime(static_cast<std::uint64_t>(std::max<std::int64_t>(time, 1))), agreed};
+  const auto shown = [now](std::int64_t ahead) {
+    if (ahead == kNothing) return ShardTime();
+    return ShardTime(
+        static_cast<std::uint64_t>(std::max<std::int64_t>(ahead + Microseconds(now), 1)));
+  };
+  return {.at_least = shown(lower_), .at_most = shown(upper_)};
 }
 
 }  // namespace ringfort::node

@@ -51,8 +51,9 @@ class ClusterClock {
   const env::WallClock* const wall_;
   std::map<NodeId, Heard> peers_;
   std::int64_t own_ = 0;
-  /// The same of the time of day, twice; and 1 more where the nodes agree on it.
-  std::atomic<std::int64_t> ahead_{0};
+  /// The same of the two medians.
+  std::atomic<std::int64_t> lower_{kNothing};
+  std::atomic<std::int64_t> upper_{kNothing};
 };
 
 }  // namespace ringfort::node

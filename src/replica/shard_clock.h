@@ -9,21 +9,22 @@
 
 namespace ringfort::replica {
 
-/// What the clocks on the walls of a cluster's nodes show.
+/// What the clocks on the walls of a cluster's nodes show, as far as they are known.
 struct TimeOfDay {
-  ShardTime time;
-  /// The nodes agree on it. Else it is what the clock shows that is furthest ahead.
-  bool agreed = false;
+  /// Their lower median: no single clock can put it ahead. 0 while no other node's is known.
+  ShardTime at_least;
+  /// Their upper median: no single clock can hold it back. A shard's time begins here.
+  ShardTime at_most;
 };
 
-/// Never goes back, and jumps ahead only to a time that the nodes agree on or that the shard's log
-/// shows. One thread.
+/// Never goes back, and jumps ahead only to a time that most of the known clocks have reached or
+/// that the shard's log shows. One thread.
 class ShardClock {
  public:
   /// `day` is as of `now`. A later one would put this clock ahead for good.
   ShardTime Read(MonotonicTime now, const TimeOfDay& day) {
     GoOn(now);
-    if (day.agreed || !is_set_) time_ = std::max(time_, day.time);
+    time_ = std::max(time_, is_set_ ? day.at_least : day.at_most);
     is_set_ = true;
     return time_;
   }

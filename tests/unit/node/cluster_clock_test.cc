@@ -40,11 +40,11 @@ class ClocksOfThree : public testing::Test {
       clock_.Look(now_);
     }
   }
-  /// How far it is ahead of the truth; none: the nodes do not agree.
+  /// How far it is ahead of the truth; none: no other clock bears it out.
   [[nodiscard]] std::optional<std::int64_t> Agreed() const {
     const replica::TimeOfDay day = clock_.Read(now_);
-    if (!day.agreed) return std::nullopt;
-    return static_cast<std::int64_t>(day.time.value() - true_us_);
+    if (day.at_least == ShardTime()) return std::nullopt;
+    return static_cast<std::int64_t>(day.at_least.value() - true_us_);
   }
 
   MonotonicTime now_{100h};
@@ -84,11 +84,22 @@ TEST_F(ClocksOfThree, ItIsKnownAsSoonAsAMajorityIsHeard) {
   EXPECT_EQ(Agreed(), 0);
 }
 
-TEST_F(ClocksOfThree, TwoThatAreFarApartDoNotAgree) {
+// The shard's last write was an hour ago, and its clock must not jump when a third node starts.
+TEST_F(ClocksOfThree, TwoOfFiveThatStartKnowHowLongTheyWereAway) {
+  clock_.SetPeers({NodeId(2), NodeId(3), NodeId(4), NodeId(5)});
+  replica::ShardClock shard;
+  shard.Raise(now_, ShardTime(true_us_ - kHourUs));
+  clock_.Hear(NodeId(2), true_us_, now_);
+  EXPECT_EQ(shard.Read(now_, clock_.Read(now_)), ShardTime(true_us_));
+}
+
+TEST_F(ClocksOfThree, OfTwoThatAreFarApartNoneIsBelievedToBeAhead) {
   clock_.SetPeers({NodeId(2)});
+  Show(kHourUs, 0, 0);
+  EXPECT_EQ(Agreed(), 0);
   Show(0, kHourUs, 0);
-  EXPECT_EQ(Agreed(), std::nullopt);
-  EXPECT_EQ(clock_.Read(now_).time, ShardTime(true_us_ + kHourUs)) << "the one ahead";
+  EXPECT_EQ(Agreed(), 0);
+  EXPECT_EQ(clock_.Read(now_).at_most, ShardTime(true_us_ + kHourUs));
   Show(0, 1000, 0);
   EXPECT_EQ(Agreed(), 0);
 }
@@ -97,7 +108,7 @@ TEST_F(ClocksOfThree, WhatNoClockShowsIsPassedOver) {
   clock_.Hear(NodeId(2), 0, now_);
   clock_.Hear(NodeId(3), ~std::uint64_t{0}, now_);
   EXPECT_EQ(Agreed(), std::nullopt);
-  EXPECT_EQ(clock_.Read(now_).time, ShardTime(kNowUs));
+  EXPECT_EQ(clock_.Read(now_).at_most, ShardTime(kNowUs));
 }
 
 }  // namespace

@@ -135,7 +135,7 @@ class PrimaryOfEntriesThatEnd : public testing::Test {
  protected:
   explicit PrimaryOfEntriesThatEnd(const LoneReplicaSetup& setup = {}) : world_(setup) {
     world_.level = features::kExpiry;
-    world_.time_of_day = {ShardTime(kSecondUs), true};
+    world_.time_of_day = ShardTime(kSecondUs);
     world_.Lead();
     const auto opened = world_.Ask(OpenRequest());
     Commit();
@@ -224,7 +224,7 @@ TEST_F(PrimaryOfEntriesThatEnd, APauseWithinATurnCountsOnce) {
   Lease();
   const MonotonicTime turn_began = world_.Now();
   world_.Move(milliseconds(100));
-  world_.time_of_day.time = ShardTime(kSecondUs + 100'000);
+  world_.time_of_day = ShardTime(kSecondUs + 100'000);
   Request get{
       .body = GetRequest("a"), .reply = [](const proto::Response&) {}, .deadline = kForever};
   ASSERT_TRUE(world_.replica().TryGet(&get, turn_began));
@@ -237,7 +237,7 @@ TEST_F(PrimaryOfEntriesThatEnd, APauseWithinATurnCountsOnce) {
 TEST_F(PrimaryOfEntriesThatEnd, AClockThatNobodyAgreesWithDoesNotEndThem) {
   AskPut("a", 60'000);
   Lease();
-  world_.time_of_day = {ShardTime(3'600 * kSecondUs), false};  // An hour ahead.
+  world_.one_clock_ahead_us = 3'600 * kSecondUs;
   const auto got = world_.Ask(GetRequest("a"));
   world_.Settle();
   ASSERT_EQ(got->calls, 1);

@@ -123,7 +123,8 @@ class LoneReplica final : public Host {
   /// What the cluster has agreed on.
   FeatureLevel level;
   /// What the nodes' clocks show; as here it says nothing, and the shard's goes by Move.
-  TimeOfDay time_of_day;
+  ShardTime time_of_day;
+  std::uint64_t one_clock_ahead_us = 0;
   /// Where the cluster map has the shard; empty: on the members' nodes.
   std::vector<NodeId> placed;
   void SetPromise(NodeId node, MonotonicTime until) { promised_[node] = until; }
@@ -160,7 +161,9 @@ class LoneReplica final : public Host {
   [[nodiscard]] storage::DiskRoom OwnRoom() const override { return RoomOf(own_node_); }
   [[nodiscard]] TimeOfDay ReadTimeOfDay(MonotonicTime now) const override {
     const auto ago = std::chrono::duration_cast<std::chrono::microseconds>(now_ - now);
-    return {time_of_day.time - static_cast<std::uint64_t>(ago.count()), time_of_day.agreed};
+    if (time_of_day == ShardTime()) return {};
+    const ShardTime then = time_of_day - static_cast<std::uint64_t>(ago.count());
+    return {.at_least = then, .at_most = then + one_clock_ahead_us};
   }
   bool Send(NodeId to, const proto::PeerMessage& message) override {
     told.emplace_back(to, message);
