@@ -51,7 +51,7 @@ Reporter::Look Reporter::LookAt(ShardLoop& loop) {
     ++look.replicas;
     look.data_bytes += replica.DataBytes();
     look.load_ns += replica.Load(now);
-    look.ready = look.ready && replica.IsSettled();
+    if (replica.AppliesLate() || !replica.IsSettled()) look.ready = false;
     if (replica.raft().role() == raft::Role::kPrimary) {
       replica.FillReport(&look.led[replica.shard()], now);
     }

@@ -115,6 +115,11 @@ bool Replica::MayApplyLater() const {
          raft_.log().cached_bytes() < kApplyBytesMax;
 }
 
+bool Replica::AppliesLate() {
+  const LogIndex due = std::exchange(was_applicable_, raft_.applicable());
+  return raft_.applied() < due && !apply_blocked_ && raft_.MayVote();
+}
+
 void Replica::ApplyCommitted() {
   if (MayApplyLater()) return;
   apply_due_ = false;

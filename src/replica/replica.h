@@ -167,6 +167,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::uint64_t Load(MonotonicTime now) { return load_.NanosecondsPerSecond(now); }
   /// Of a voter: it leads, or follows and has what it acknowledged.
   [[nodiscard]] bool IsSettled() const;
+  /// Whether this voter has not yet applied what it could have applied at the call before. As a
+  /// primary it would serve nobody until it has. Not of a damaged one, which never leads.
+  bool AppliesLate();
   /// Whether this replica leads, and without that node's replica no majority of voters is heard of
   /// and caught up [shutdown.needed]. (Of who vanishes without a word, a shard without writes hears
   /// nothing.)
@@ -441,6 +444,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::size_t session_count_ = 0;
   CommitWatch commit_watch_;
   OpeningRate opening_rate_;
+  /// As of the last call of AppliesLate.
+  LogIndex was_applicable_;
   bool applying_in_pool_ = false;
   /// Nothing is applied any more: the data are lost, or an apply met their damage.
   bool apply_blocked_ = false;

@@ -67,6 +67,22 @@ TEST_F(Follower, AcknowledgesAndAppliesOnlyWhatIsSynced) {
   EXPECT_EQ(Applied(), LogIndex(2));
 }
 
+// The role went back to such a replica, and the shard served nobody until it had applied its log.
+TEST_F(Follower, WhoseApplyWaitsIsNotReadyToLead) {
+  const raft::Entry large =
+      EntryOf(LogIndex(1), Write({1, 1}, {Put("a", std::string(100'000, 'x'))}));
+  follower_.Hear(1, Term(1), Append(0, {large}, 1));
+  follower_.RunReadyPasses();
+  ASSERT_TRUE(follower_.Sync());
+  EXPECT_EQ(Applied(), LogIndex(0)) << "it waits for the pool";
+  EXPECT_TRUE(follower_.replica().IsSettled());
+  EXPECT_FALSE(follower_.replica().AppliesLate()) << "under load there is always something new";
+  Wait();
+  EXPECT_TRUE(follower_.replica().AppliesLate());
+  follower_.Settle();
+  EXPECT_FALSE(follower_.replica().AppliesLate());
+}
+
 // Relaxed durability can forget what a majority had. Who still has it must not answer with it.
 TEST_F(Follower, WhoCommittedWhatItsPrimaryLacksSaysSoAndAnswersNobody) {
   const raft::Entry noop{Term(1), LogIndex(1), raft::EntryKind::kNoop, SharedBytes()};
