@@ -2,15 +2,16 @@
 
 #include <algorithm>
 #include <bit>
-#include <set>
 #include <utility>
 
 namespace ringfort::node {
 namespace {
 
 // A round flushes at most so many shards, so that it ends soon and the next one sees what it
-// achieved.
+// achieved. Of many it flushes that share: no segment is free before the last of them, and that
+// one must have its turn before the first has another.
 constexpr std::size_t kFlushesPerRound = 8;
+constexpr std::size_t kShareFlushedPerRound = 8;
 // Rounds of a full log follow on one another ten times as fast. A shard that still holds it back
 // after a flush will hardly gain by another one at once.
 constexpr int kRoundsPerFlush = 10;
@@ -19,12 +20,14 @@ constexpr std::uint64_t kLooksPerRoundMax = 64;
 }  // namespace
 
 LogCompactor::LogCompactor(LogCompactorOptions options, env::Loop* control, env::Executor* pool,
-                           storage::LogStore* log, std::function<void(const Status&)> on_fatal)
+                           storage::LogStore* log, std::function<void(const Status&)> on_fatal,
+                           Say say)
     : options_(options),
       control_(control),
       pool_(pool),
       log_(log),
-      on_fatal_(std::move(on_fatal)) {}
+      on_fatal_(std::move(on_fatal)),
+      say_(std::move(say)) {}
 
 void LogCompactor::Start(Collect collect, CountWork count_work) {
   collect_ = std::move(collect);
@@ -69,20 +72,22 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   if (Status status = log_->Sync(); !status.ok()) return status;
   const storage::LogStore::Usage usage = log_->usage();
   const bool full = usage.bytes > options_.log_bytes_max;
-  if (full) {
-    if (Status status = WriteAgainWithoutReplica(usage.oldest, shards); !status.ok()) return status;
-  }
+  if (!full) said_at_bytes_ = 0;
+  std::set<ShardId> holders;
+  if (full) holders.insert(usage.oldest.begin(), usage.oldest.end());
+  if (Status status = WriteAgainWithoutReplica(holders, shards, usage.bytes); !status.ok())
+    return status;
+  const std::size_t flushes_max = std::max(kFlushesPerRound, shards.size() / kShareFlushedPerRound);
   std::size_t flushes = 0;
   std::map<ShardId, int> before = std::exchange(pressed_, {});
   for (const Kept& kept : shards) {
-    const bool pressed = full && std::find(usage.oldest.begin(), usage.oldest.end(), kept.shard) !=
-                                     usage.oldest.end();
+    const bool pressed = holders.contains(kept.shard);
     if (pressed) {
       int& rounds = pressed_[kept.shard] = before[kept.shard];
       if (rounds % kRoundsPerFlush != 0) {
         ++rounds;
         if (Status status = WriteAgain(kept.shard); !status.ok()) return status;
-      } else if (flushes < kFlushesPerRound) {
+      } else if (flushes < flushes_max) {
         ++rounds;
         ++flushes;
         if (Status status = kept.data->Flush(); !status.ok()) return status;
@@ -112,11 +117,16 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   return Status::Ok();
 }
 
-Status LogCompactor::WriteAgainWithoutReplica(const std::vector<ShardId>& oldest,
-                                              const Shards& shards) {
-  std::set<ShardId> left(oldest.begin(), oldest.end());
-  for (const Kept& kept : shards) left.erase(kept.shard);
-  for (const ShardId shard : left) {
+Status LogCompactor::WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards,
+                                              std::size_t log_bytes) {
+  for (const Kept& kept : shards) holders.erase(kept.shard);
+  for (const ShardId shard : holders) {
+    if (log_bytes > 2 * std::max(options_.log_bytes_max, said_at_bytes_)) {
+      said_at_bytes_ = log_bytes;
+      say_("the log has grown to " + std::to_string(log_bytes >> 20) +
+           " MiB: a void or quarantined copy of shard " + std::to_string(shard.value()) +
+           " keeps its oldest segment (see ringfortctl doctor)");
+    }
     if (Status status = WriteAgain(shard); !status.ok()) return status;
   }
   return Status::Ok();

@@ -8,6 +8,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -31,8 +33,11 @@ struct LogCompactorOptions {
 /// Lives on the control loop; its disk work on the pool.
 class LogCompactor {
  public:
+  /// A line for the node's log. Called on the pool.
+  using Say = std::function<void(const std::string&)>;
+
   LogCompactor(LogCompactorOptions options, env::Loop* control, env::Executor* pool,
-               storage::LogStore* log, std::function<void(const Status&)> on_fatal);
+               storage::LogStore* log, std::function<void(const Status&)> on_fatal, Say say);
 
   struct Kept {
     ShardId shard;
@@ -56,7 +61,8 @@ class LogCompactor {
   /// On the pool.
   Status FlushAndCompact(const Shards& shards);
   /// Nobody cuts the log of a copy that is void or quarantined.
-  Status WriteAgainWithoutReplica(const std::vector<ShardId>& oldest, const Shards& shards);
+  Status WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards,
+                                  std::size_t log_bytes);
   /// What a flush did not free.
   Status WriteAgain(ShardId shard);
 
@@ -65,6 +71,7 @@ class LogCompactor {
   env::Executor* const pool_;
   storage::LogStore* const log_;
   const std::function<void(const Status&)> on_fatal_;
+  const Say say_;
   Collect collect_;
   CountWork count_work_;
   /// The log's size and the count of work at the last look; and how many in a row have found them
@@ -77,6 +84,8 @@ class LogCompactor {
   std::map<ShardId, int> pressed_;
   /// What was written again since the log was last within its budget.
   std::size_t rewritten_bytes_ = 0;
+  /// The size of the log when it was last said who keeps it so large.
+  std::size_t said_at_bytes_ = 0;
   bool stopped_ = false;
 };
 

@@ -42,7 +42,7 @@ Node::Node(NodeOptions options, ring::ClusterConfig config, proto::Identity iden
       map_(&options_, &services_, self_, &identity_, &peers_, &refusals_, this),
       replicas_(&options_, &services_, self_, &identity_, &map_, &refusals_, this, random_.Fork()),
       log_compactor_(options_.log_compactor, services_.loops.front(), services_.pool, services_.log,
-                     services_.on_fatal),
+                     services_.on_fatal, services_.log_line),
       bootstrap_(
           config_, self_, options_.liveness.lease,
           identity_.get().has_record() ? std::optional(identity_.get().record()) : std::nullopt,

@@ -74,9 +74,14 @@ class LogCompactorTest : public testing::Test {
       ShardLoopOptions(),
       {NodeId(1), &loop_, {}, &transport_, &log_, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}}};
   std::vector<Status> fatal_;
+  std::vector<std::string> said_;
   std::uint64_t work_ = 0;
-  LogCompactor compactor_{LogCompactorOptions{1s, 1000}, &loop_, &loop_, &log_,
-                          [this](const Status& status) { fatal_.push_back(status); }};
+  LogCompactor compactor_{LogCompactorOptions{1s, 1000},
+                          &loop_,
+                          &loop_,
+                          &log_,
+                          [this](const Status& status) { fatal_.push_back(status); },
+                          [this](const std::string& line) { said_.push_back(line); }};
   std::vector<std::shared_ptr<CountedData>> data_;
 };
 
@@ -140,6 +145,15 @@ TEST_F(LogCompactorTest, ARoundFlushesAFewShardsOnly) {
   EXPECT_THAT(Flushes(), testing::Each(1)) << "the others in the rounds after it";
 }
 
+// At eight a round it took a minute, and the log grew by gigabytes meanwhile.
+TEST_F(LogCompactorTest, ThousandsOfShardsTakeNoMoreRounds) {
+  log_.usage_now.bytes = 1001;
+  for (std::uint32_t i = 0; i < 4096; ++i) log_.usage_now.oldest.emplace_back(i);
+  Start(4096);
+  loop_.Pass(750ms);
+  EXPECT_EQ(std::ranges::count(Flushes(), 0), 0);
+}
+
 TEST_F(LogCompactorTest, WhatAFlushDoesNotFreeIsWrittenAgain) {
   log_.usage_now = {1001, {ShardId(1)}};
   Start(2);
@@ -161,6 +175,18 @@ TEST_F(LogCompactorTest, WhatNoReplicaHoldsIsWrittenAgainAtOnce) {
   Start(1);
   loop_.Pass(0s);
   EXPECT_THAT(log_.rewritten, ElementsAre(ShardId(7)));
+}
+
+TEST_F(LogCompactorTest, ACopyThatKeepsTheLogGrowingIsNamedEachTimeItHasDoubled) {
+  log_.usage_now = {2000, {ShardId(7)}};
+  Start(1);
+  loop_.Pass(1s);
+  EXPECT_THAT(said_, SizeIs(0));
+  for (const std::size_t bytes : {2001, 3000, 4003}) {
+    log_.usage_now.bytes = bytes;
+    loop_.Pass(1s);
+  }
+  EXPECT_THAT(said_, testing::AllOf(SizeIs(2), testing::Each(testing::HasSubstr("shard 7"))));
 }
 
 // A log full of what nobody can apply must not be written over and over.
