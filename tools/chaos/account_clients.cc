@@ -9,6 +9,7 @@ namespace ringfort::chaos {
 namespace {
 
 constexpr std::uint64_t kAccounts = 8;
+constexpr const char* kMoves = "/moves/";
 
 std::int64_t NumberIn(const std::string& text) {
   const bool negative = text.starts_with('-');
@@ -17,12 +18,69 @@ std::int64_t NumberIn(const std::string& text) {
   return negative ? -number : number;
 }
 
+/// Only one client adds 1 and again 1: what it is told must lie between the increments that are
+/// known and those that may have happened.
+class Counter {
+ public:
+  Counter(Client* client, Key key) : client_(client), key_(std::move(key)) {}
+
+  [[nodiscard]] const Key& key() const { return key_; }
+
+  Status Add() {
+    const Result<std::int64_t> now = client_->Increment(key_);
+    OnAdded(now.status());
+    if (now.ok()) See(*now);
+    return now.status();
+  }
+  /// A write that adds 1 has ended so.
+  void OnAdded(const Status& status) {
+    if (status.ok()) {
+      ++known_;
+    } else if (status.effect() != Effect::kNotApplied) {
+      ++unknown_;
+    }
+  }
+
+  Status Check() {
+    const Result<Found> found = client_->Get(key_);
+    if (!found.ok() && found.status().code() != Code::kNotFound) return found.status();
+    See(found.ok() ? NumberIn(found->value) : 0);
+    return Status::Ok();
+  }
+
+  /// It was read just now.
+  void See(std::int64_t now) {
+    if (now < known_ || now > known_ + unknown_) {
+      violations_.push_back(key_.shard_key + key_.sort_key + " is " + std::to_string(now) +
+                            " and must lie between " + std::to_string(known_) + " and " +
+                            std::to_string(known_ + unknown_) +
+                            ": an increment is lost, or counted twice");
+    }
+    // Those that have shown come no more.
+    unknown_ = std::max<std::int64_t>(0, unknown_ - std::max<std::int64_t>(0, now - known_));
+    known_ = now;
+  }
+
+  [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
+
+ private:
+  Client* const client_;
+  const Key key_;
+  std::int64_t known_ = 0;
+  std::int64_t unknown_ = 0;
+  std::vector<std::string> violations_;
+};
+
 /// All such clients move amounts between the same accounts, each time by one batch. Every account
-/// begins at nothing, so the sum of all is 0 at each moment, and a scan is one moment.
+/// begins at nothing, so the sum of all is 0 at each moment, and a scan is one moment. A batch
+/// that is lost or applied twice leaves that sum alone: so each also counts itself.
 class Bank {
  public:
-  Bank(Client* client, std::string shard_key, std::uint64_t seed)
-      : client_(client), shard_key_(std::move(shard_key)), random_(seed) {}
+  Bank(Client* client, const ClientPlace& place, std::uint64_t seed)
+      : client_(client),
+        shard_key_(place.prefix + "bank"),
+        random_(seed),
+        moves_(client, Key(shard_key_, kMoves + std::to_string(place.number))) {}
 
   Status Move() {
     const std::uint64_t from = random_.Below(kAccounts);
@@ -30,7 +88,10 @@ class Bank {
     const auto amount = static_cast<std::int64_t>(1 + random_.Below(1000));
     Batch batch(shard_key_);
     batch.Increment(std::to_string(from), -amount).Increment(std::to_string(to), amount);
-    return client_->Write(batch).status();
+    batch.Increment(moves_.key().sort_key, 1);
+    Status written = client_->Write(batch).status();
+    moves_.OnAdded(written);
+    return written;
   }
 
   /// Not ok: it cannot be read.
@@ -38,71 +99,33 @@ class Bank {
     const Result<ScanPage> accounts = client_->Scan(shard_key_);
     if (!accounts.ok()) return accounts.status();
     std::int64_t sum = 0;
+    std::int64_t moves = 0;
     std::string each;
     for (const ScanEntry& account : accounts->entries) {
+      if (account.key.sort_key == moves_.key().sort_key) moves = NumberIn(account.value);
+      if (account.key.sort_key.starts_with(kMoves)) continue;
       sum += NumberIn(account.value);
       each += (each.empty() ? "" : ", ") + account.key.sort_key + ": " + account.value;
     }
+    moves_.See(moves);
     if (sum != 0) {
       violations_.push_back("the accounts under " + shard_key_ + " sum to " + std::to_string(sum) +
-                            " and not to 0: half a batch, or one twice (" + each + ")");
+                            " and not to 0: half a batch (" + each + ")");
     }
     return Status::Ok();
   }
 
-  [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
+  [[nodiscard]] std::vector<std::string> violations() const {
+    std::vector<std::string> all = violations_;
+    all.insert(all.end(), moves_.violations().begin(), moves_.violations().end());
+    return all;
+  }
 
  private:
   Client* const client_;
   const std::string shard_key_;
   Random random_;
-  std::vector<std::string> violations_;
-};
-
-/// One client adds 1 and again 1: what it is told must lie between the increments that are known
-/// and those that may have happened.
-class Counter {
- public:
-  Counter(Client* client, std::string key) : client_(client), key_(std::move(key)) {}
-
-  Status Add() {
-    const Result<std::int64_t> now = client_->Increment(key_);
-    if (now.ok()) {
-      See(*now, known_ + 1);
-    } else if (now.status().effect() != Effect::kNotApplied) {
-      ++unknown_;
-    }
-    return now.status();
-  }
-
-  Status Check() {
-    const Result<Found> found = client_->Get(key_);
-    if (found.status().code() == Code::kNotFound) {
-      See(0, known_);
-      return Status::Ok();
-    }
-    if (found.ok()) See(NumberIn(found->value), known_);
-    return found.status();
-  }
-
-  [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
-
- private:
-  void See(std::int64_t now, std::int64_t least) {
-    if (now < least || now > least + unknown_) {
-      violations_.push_back(key_ + " is " + std::to_string(now) + " and must lie between " +
-                            std::to_string(least) + " and " + std::to_string(least + unknown_) +
-                            ": an increment is lost, or counted twice");
-    }
-    // Those that have shown come no more.
-    unknown_ = std::max<std::int64_t>(0, unknown_ - std::max<std::int64_t>(0, now - least));
-    known_ = now;
-  }
-
-  Client* const client_;
-  const std::string key_;
-  std::int64_t known_ = 0;
-  std::int64_t unknown_ = 0;
+  Counter moves_;
   std::vector<std::string> violations_;
 };
 
@@ -111,7 +134,7 @@ class Accounts final : public Workload {
   Accounts(Client client, const ClientPlace& place)
       : random_(place.seed),
         client_(std::move(client)),
-        bank_(&client_, place.prefix + "bank", random_.Next()),
+        bank_(&client_, place, random_.Next()),
         counter_(&client_, place.prefix + "counter/" + std::to_string(place.number)) {}
 
   void Step() override {

@@ -16,6 +16,8 @@ namespace {
 constexpr std::chrono::seconds kLateMax{2};
 constexpr std::uint32_t kDescriptorsMax = 4096;
 constexpr double kCallsASecondMin = 50;
+/// Fewer may all have met another fault.
+constexpr int kTriesWithoutEffect = 3;
 /// From a damaged copy that is found until it is repaired.
 constexpr std::chrono::minutes kEqualMax{3};
 
@@ -80,6 +82,17 @@ std::vector<Violation> CheckDeadlines(const Histories& histories,
 
 std::string WhyTooLittle(const RunRecord& record) {
   if (record.faults.empty()) return "no fault was played (let it run for longer)";
+  for (const FaultRecord& fault : record.faults) {
+    if (fault.had_effect) continue;
+    const auto worked = [&fault](const auto& one) {
+      return one.had_effect && one.name == fault.name;
+    };
+    const bool never =
+        std::ranges::none_of(record.faults, &FaultRecord::had_effect) ||
+        (std::ranges::count(record.faults, fault.name, &FaultRecord::name) >= kTriesWithoutEffect &&
+         std::ranges::none_of(record.faults, worked));
+    if (never) return "no " + fault.name + " had any effect (" + fault.detail + ")";
+  }
   const double length = static_cast<double>(record.end_ns - record.begin_ns) / 1e9;
   if (static_cast<double>(record.answered) >= kCallsASecondMin * length) return "";
   return "only " + cli::CountText(record.answered) + " calls of the clients were answered in " +

@@ -62,6 +62,10 @@ inline std::string NodeName(std::uint32_t node) {
   return "node " + std::to_string(node);
 }
 
+/// What an operator's action ends with where it has changed nothing. Beside other faults that is no
+/// violation.
+constexpr Code kNoEffect = Code::kCancelled;
+
 enum class FaultClass : std::uint8_t {
   kProcess,  ///< A process ends or stands still.
   kNetwork,  ///<

@@ -1,6 +1,7 @@
 // Disks that are slow, full or broken, and clocks that go wrong.
 #include <cerrno>
 #include <chrono>
+#include <thread>
 
 #include "tools/chaos/faults.h"
 
@@ -45,7 +46,7 @@ Status FailedSync(Arena& arena) {
   arena.own_nodes().machine(node).FailSyncs("log/", EIO);
   std::optional<int> code;
   for (int looks = 0; looks < 100 && !code; ++looks) {
-    arena.Hold(milliseconds(100), milliseconds(100));
+    std::this_thread::sleep_for(milliseconds(100));  // Also when the run is to end.
     code = arena.nodes().EndedByItself(node);
   }
   arena.own_nodes().machine(node).MendDisk();

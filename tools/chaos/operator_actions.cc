@@ -17,6 +17,10 @@ using std::chrono::seconds;
 
 constexpr seconds kPatience{60};
 
+Status NoEffect(const std::string& why) {
+  return {kNoEffect, why};
+}
+
 /// Asks again and again until it holds. False: it did not in time, or the run ends; what then does
 /// not come to rest by itself is found at the end of the run.
 template <typename Holds>
@@ -41,14 +45,14 @@ std::optional<NodeState> StateOf(Arena& arena, std::uint32_t node) {
 // A refusal is an answer: the target may be down.
 Status Transfer(Arena& arena) {
   const auto map = arena.client().Map();
-  if (!map.ok() || map->shards.empty()) return Status::Ok();
+  if (!map.ok() || map->shards.empty()) return NoEffect("no map");
   const auto shard = static_cast<std::uint32_t>(arena.random().Below(map->shards.size()));
   const std::vector<std::uint32_t>& replicas = map->shards[shard].replicas;
-  if (replicas.empty()) return Status::Ok();
+  if (replicas.empty()) return NoEffect("no replicas");
   const std::uint32_t node = replicas[arena.random().Below(replicas.size())];
   arena.Say("shard " + std::to_string(shard) + " to node " + std::to_string(node));
-  arena.client().TransferPrimary(shard, node, {.timeout = seconds(5)}).IgnoreError();
-  return Status::Ok();
+  const bool done = arena.client().TransferPrimary(shard, node, {.timeout = seconds(5)}).ok();
+  return done ? Status::Ok() : NoEffect("refused");
 }
 
 /// Changes a node for some seconds, and then back: also when the run ends.
@@ -56,11 +60,12 @@ Status ChangeForAWhile(Arena& arena, const NodeChange& change, const NodeChange&
   const auto order = [&arena](const NodeChange& one) {
     return arena.client().ChangeNode(one, {.timeout = seconds(20)}).ok();
   };
-  if (Await(arena, [&] { return order(change); })) arena.Hold(seconds(1), seconds(10));
+  const bool ordered = Await(arena, [&] { return order(change); });
+  if (ordered) arena.Hold(seconds(1), seconds(10));
   for (int tries = 0; tries < 10 && !order(back); ++tries) {
     std::this_thread::sleep_for(milliseconds(200));  // Between two tries.
   }
-  return Status::Ok();
+  return ordered ? Status::Ok() : NoEffect("refused");
 }
 
 Status Drain(Arena& arena) {
@@ -81,22 +86,28 @@ Status Reweigh(Arena& arena) {
 
 // Goes on where an earlier one stopped.
 Status JoinAndRemove(Arena& arena) {
-  if (arena.nodes().spares() == 0) return Status::Ok();
+  if (arena.nodes().spares() == 0) return NoEffect("no spare node");
   const std::uint32_t node =
       arena.nodes().count() + 1 +
       static_cast<std::uint32_t>(arena.random().Below(arena.nodes().spares()));
   arena.Say(NodeName(node));
   arena.nodes().Start(node);
   const bool joined = Await(arena, [&] { return StateOf(arena, node) == NodeState::kActive; });
-  if (!joined) return Status::Ok();
+  if (!joined) return NoEffect("it has not joined");
   arena.Hold(seconds(1), seconds(10));
-  const bool ordered = Await(arena, [&] {
-    return arena.client()
-        .ChangeNode({.kind = NodeChange::Kind::kRemove, .node = node}, {.timeout = seconds(5)})
-        .ok();
-  });
-  if (!ordered || !Await(arena, [&] { return StateOf(arena, node) == NodeState::kRemoved; })) {
-    return Status::Ok();
+  const auto is_removed = [&] {
+    const std::optional<NodeState> state = StateOf(arena, node);
+    if (state == NodeState::kActive) {
+      arena.client()
+          .ChangeNode({.kind = NodeChange::Kind::kRemove, .node = node}, {.timeout = seconds(5)})
+          .status()
+          .IgnoreError();
+    }
+    return state == NodeState::kRemoved;
+  };
+  // For as long as the run lasts: a node that was removed later would refuse to start again.
+  while (!is_removed()) {
+    if (!arena.Hold(milliseconds(200), milliseconds(400))) return Status::Ok();
   }
   arena.nodes().Kill(node);
   std::error_code error;
@@ -120,7 +131,7 @@ Status NewCertificate(Arena& arena) {
   const std::uint32_t node = arena.AnyNode();
   arena.Say(NodeName(node));
   const std::optional<seconds> old = LifeOfCertificate(arena, node);
-  if (!old) return Status::Ok();
+  if (!old) return NoEffect("no answer");
   const auto life = std::chrono::ceil<std::chrono::hours>(*old) + std::chrono::hours(48);
   if (Status renewed = arena.own_nodes().certificates()->Renew(node, life); !renewed.ok()) {
     return renewed;

@@ -20,6 +20,8 @@ struct FaultRecord {
   bool is_action = false;
   /// The longest time for which a shard took no writes, of those that began while it lasted.
   double unavailable_ms = 0;
+  /// False: the action was refused, or not answered.
+  bool had_effect = true;
 };
 
 /// A shard took no write in that time: those that were tried failed or hung.

@@ -66,6 +66,7 @@ std::string JsonReport(const RunRecord& record) {
                                   {"begin_s", seconds(fault.begin_ns)},
                                   {"end_s", seconds(fault.end_ns)}};
     if (!fault.is_action) one["unavailable_ms"] = fault.unavailable_ms;
+    if (!fault.had_effect) one["had_effect"] = false;
     json["faults"].push_back(std::move(one));
   }
   for (const Outage& outage : record.outages) {

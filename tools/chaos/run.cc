@@ -279,7 +279,10 @@ class ChaosRun {
     done.end_ns = NowNs();
     done.detail = arena->detail();
     done.is_action = fault.kind == FaultClass::kOperator;
-    if (!played.ok()) {
+    if (done.is_action && played.code() == kNoEffect) {
+      done.had_effect = false;
+      done.detail += (done.detail.empty() ? "" : "; ") + played.message();
+    } else if (!played.ok()) {
       Complain(done.name + " (" + done.detail + "): " + played.message());
     }
     return done;

@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/chaos/aftermath.h"
+
 namespace ringfort::chaos {
 namespace {
 
@@ -35,6 +37,21 @@ TEST(ChaosReport, SaysTheVerdictInOneSentence) {
   EXPECT_THAT(SentenceOf(record), HasSubstr("proves nothing"));
   record.violations = {{"the calls on k fit into no order", {}}};
   EXPECT_THAT(SentenceOf(record), HasSubstr("1 violation in"));
+}
+
+// With nodes that refused every change, --faults=drain said "No violation".
+TEST(ChaosReport, AnActionThatNeverHasAnEffectProvesNothing) {
+  RunRecord record = Record();
+  record.answered = record.operations;
+  const FaultRecord refused{.name = "drain", .is_action = true, .had_effect = false};
+  record.faults.insert(record.faults.end(), 2, refused);
+  EXPECT_EQ(WhyTooLittle(record), "");
+  record.faults.push_back(refused);
+  EXPECT_THAT(WhyTooLittle(record), HasSubstr("no drain had any effect"));
+  record.faults.push_back({.name = "drain", .is_action = true});
+  EXPECT_EQ(WhyTooLittle(record), "");
+  record.faults = {refused};
+  EXPECT_THAT(WhyTooLittle(record), HasSubstr("no drain had any effect"));
 }
 
 TEST(ChaosReport, JsonHasWhatFaultsCost) {
