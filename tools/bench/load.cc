@@ -115,10 +115,12 @@ class Lane {
     stops_.notify_all();
   }
 
-  void AwaitAnswers() {
+  /// Returns when the last one came.
+  Clock::time_point AwaitAnswers() {
     if (pacer_.joinable()) pacer_.join();
     std::unique_lock lock(mutex_);
     ended_.wait(lock, [this] { return in_flight_ == 0; });
+    return answered_at_;
   }
 
  private:
@@ -187,8 +189,11 @@ class Lane {
   void Send(const Choice& choice, Clock::time_point begin) {
     const Key key = KeyOf(options_, choice.key);
     const auto done = [this, choice, begin](const auto& answer) {
-      OnAnswer(choice, begin, answer.status(),
-               answer.ok() ? IsRight(*answer, choice.key, options_) : std::nullopt);
+      if (answer.ok())
+        return OnAnswer(choice, begin, answer.status(), IsRight(*answer, choice.key, options_));
+      const bool is_lost = answer.status().code() == Code::kNotFound && options_.keys_are_there &&
+                           choice.key < options_.keys;
+      OnAnswer(choice, begin, answer.status(), is_lost ? std::optional(false) : std::nullopt);
     };
     switch (choice.kind) {
       case RequestKind::kRead: return client_.AsyncGet(key, options_.get, done);
@@ -212,6 +217,7 @@ class Lane {
     if (choice.kind == RequestKind::kInsert) keys_->EndInsert(choice.key);
     {
       const std::lock_guard lock(mutex_);
+      answered_at_ = now;
       if (status.code() != Code::kOverloaded) ++answered_.answered;
       if (is_right.has_value()) ++answered_.checked;
       if (is_right == false) ++answered_.wrong;
@@ -250,6 +256,7 @@ class Lane {
   // Guarded by mutex_.
   std::mt19937_64 random_;
   LoadResult answered_;
+  Clock::time_point answered_at_;
   std::size_t in_flight_ = 0;
   bool stopped_ = false;
 
@@ -321,13 +328,17 @@ LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
   for (bool last = false; !last;) {
     until = std::min(until + interval, end);  // A late wake-up does not shift those after it.
     last = !interrupt.Wait(until - Clock::now()) || until == end;
+    // Among hundreds of busy threads this one may come long after the last answer.
+    Clock::time_point over_at = last ? end : Clock::time_point::max();
     if (last) {
       for (const std::unique_ptr<Lane>& lane : lanes) lane->Stop();
-      for (const std::unique_ptr<Lane>& lane : lanes) lane->AwaitAnswers();
+      for (const std::unique_ptr<Lane>& lane : lanes) {
+        over_at = std::max(over_at, lane->AwaitAnswers());
+      }
     }
     LoadResult part;
     for (const std::unique_ptr<Lane>& lane : lanes) lane->TakeInto(&part);
-    const Clock::time_point now = std::max(from, Clock::now());
+    const Clock::time_point now = std::max(from, std::min(over_at, Clock::now()));
     part.seconds = std::chrono::duration<double>(now - std::exchange(from, now)).count();
     total.Add(part);
     on_interval(part);

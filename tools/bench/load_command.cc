@@ -230,7 +230,7 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
 }
 
 Status RunPhases(const cli::CommandLine& line) {
-  const LoadOptions options = LoadOptionsOf(line);
+  LoadOptions options = LoadOptionsOf(line);
   if (options.outstanding * (options.key_bytes + options.value_bytes + 64) > kOutstandingBytesMax) {
     return {Code::kInvalidArgument,
             "--outstanding times --value_bytes is over 128 MiB (lower one of them)"};
@@ -250,6 +250,7 @@ Status RunPhases(const cli::CommandLine& line) {
   if (phase == "load" || (phase == "both" && line.command() != "put")) {
     Status loaded = LoadPhase(*client, options, terminal);
     if (!loaded.ok() || phase == "load") return loaded;
+    options.keys_are_there = !line.Has("ttl") && !line.Has("max_age");
   }
   std::vector<PlotPoint> points;
   Status ran = RunPhase(line, *client, options, terminal, &points);

@@ -45,6 +45,17 @@ class BenchTest(unittest.TestCase):
                 cluster.Ctl("put", "bench/199", wrong)
                 self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
 
+    def test_a_key_that_it_has_loaded_and_that_is_gone_is_wrong(self):
+        with Cluster(shards=4) as cluster:
+            words = [BIN / "ringfort-bench", "get", "--keys=2", "--seconds=60s", "--warmup=10ms", "--interval=100ms"]
+            with subprocess.Popen(words, env=cluster.env, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as bench:
+                self.assertIn("loaded", bench.stderr.readline())
+                cluster.Ctl("delete", "bench/1")
+                self.assertTrue(any("NotFound" in line for line in bench.stdout))
+                bench.send_signal(signal.SIGINT)
+                self.assertIn("did not find what a load writes", bench.communicate()[1])
+            self.assertEqual(bench.returncode, 1)
+
     def test_clients_at_a_fixed_rate_take_turns(self):
         with Cluster(shards=4) as cluster:
             ran = cluster.Bench("put", "--rate=10", "--clients=10", "--warmup=600ms", "--seconds=2s", "--interval=250ms")
