@@ -1,6 +1,7 @@
 #include "tools/dashboard/cluster_json.h"
 
 #include <algorithm>
+#include <cmath>
 #include <string>
 
 #include "tools/ctl/output/cluster_text.h"
@@ -25,10 +26,15 @@ Json HistoryJson(const std::vector<LoadPointView>& history) {
   return points;
 }
 
+/// Short in JSON, and a shard with less than one request a second does not show as idle.
+double Tenths(double figure) {
+  return std::round(figure * 10) / 10;
+}
+
 void AddLoad(const ReplicaView& replica, Json* shard) {
   const LoadView& load = replica.load;
-  (*shard)["reads"] = static_cast<std::uint64_t>(load.reads_per_second);
-  (*shard)["writes"] = static_cast<std::uint64_t>(load.writes_per_second);
+  (*shard)["reads"] = Tenths(load.reads_per_second);
+  (*shard)["writes"] = Tenths(load.writes_per_second);
   (*shard)["bytes"] = replica.data_bytes;
   (*shard)["load"] = load.loop_share + load.pool_share;
 }
