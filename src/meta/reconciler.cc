@@ -432,7 +432,7 @@ class Round {
       }
       if (waits) {
         progress->stuck =
-            "none of its new voters may lead now: they have just been started, are "
+            "none of its new voters may lead now: they have just been started, lag, are "
             "being stopped, or their disks are full (it goes on when one may)";
         return;
       }

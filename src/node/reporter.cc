@@ -48,6 +48,7 @@ Reporter::Look Reporter::LookAt(ShardLoop& loop) {
   const MonotonicTime now = loop.Now();
   loop.ForEach([&](replica::Replica& replica) {
     replica.NoticeDamage();
+    replica.NoticeEnds(now);
     ++look.replicas;
     look.data_bytes += replica.DataBytes();
     look.load_ns += replica.Load(now);

@@ -141,17 +141,28 @@ void Replica::AwaitTime(Request read) {
   host_->Wake(this);
 }
 
+std::optional<LogIndex> Replica::ProposeTime(MonotonicTime now) {
+  if (raft_.role() != raft::Role::kPrimary) return std::nullopt;
+  wire::Command command;
+  StampTime(now, &command);
+  command.body = proto::Command::kMoveTime;
+  return raft_.Propose(now, {wire::EncodeCommand(command)});
+}
+
+void Replica::NoticeEnds(MonotonicTime now) {
+  // What is on its way has a time of its own.
+  const bool rests = !stopped_ && raft_.serving() && !raft_.transferring_to() &&
+                     raft_.applied() == raft_.log().last_index();
+  const ShardTime end = data_->next_end();
+  if (!rests || end <= shard_time_ || Room() == storage::DiskRoom::kExhausted) return;
+  if (clock_.Read(now, host_->ReadTimeOfDay(now)) >= end && ProposeTime(now)) host_->Wake(this);
+}
+
 void Replica::MoveTime(MonotonicTime now) {
   // While the role is handed over they wait, as writes do.
   if (!reads_.Has(ReadQueue::Wait::kTime) || raft_.transferring_to()) return;
   std::vector<Request> reads = reads_.Take(ReadQueue::Wait::kTime);
-  std::optional<LogIndex> moved;
-  if (raft_.role() == raft::Role::kPrimary) {
-    wire::Command command;
-    StampTime(now, &command);
-    command.body = proto::Command::kMoveTime;
-    moved = raft_.Propose(now, {wire::EncodeCommand(command)});
-  }
+  const std::optional<LogIndex> moved = ProposeTime(now);
   for (Request& read : reads) {
     if (!moved) {
       read.reply(NotPrimary(Effect::kNotApplied));

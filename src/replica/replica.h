@@ -139,6 +139,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void OnDamaged(const Status& status);
   /// The same, if the store has found it out by itself. Also of a silent replica, now and then.
   void NoticeDamage();
+  /// Now and then. A primary that nobody writes to moves the shard's time where entries in files
+  /// have ended, so that their space comes back [node.reclaim].
+  void NoticeEnds(MonotonicTime now);
 
   // What operators, and a node that stops, ask for.
 
@@ -306,6 +309,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void AwaitTime(Request read);
   /// Moves the shard's time past what such reads have found.
   void MoveTime(MonotonicTime now);
+  /// None: it does not lead.
+  std::optional<LogIndex> ProposeTime(MonotonicTime now);
   /// To a read that failed.
   proto::Response UnreadResponse(const Status& status);
   void NoteEnd(const Request& read, const ReadTimes& times);

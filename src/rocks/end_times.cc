@@ -12,6 +12,8 @@ constexpr std::size_t kStepsMax = 64;
 constexpr std::size_t kStepBytes = 16;
 /// No entry ends later than in 2^56 us.
 constexpr std::uint8_t kWidthMax = 56;
+/// RocksDB counts them with each key: its sequence number and kind.
+constexpr std::uint64_t kInternalKeyBytes = 8;
 constexpr const char* kProperty = "ringfort.end-times";
 
 class Collector final : public rocksdb::TablePropertiesCollector {
@@ -58,6 +60,11 @@ std::uint64_t EndTimes::EndedBy(ShardTime now) const {
   return ended;
 }
 
+ShardTime EndTimes::NextEnd(ShardTime now) const {
+  const auto next = steps_.lower_bound(now.value() >> width_);
+  return next == steps_.end() ? ShardTime() : ShardTime((next->first + 1) << width_);
+}
+
 std::string EndTimes::Encode() const {
   std::string raw(1, static_cast<char>(width_));
   for (const auto& [step, count] : steps_) {
@@ -86,19 +93,27 @@ rocksdb::TablePropertiesCollector* EndTimesCollectors::CreateTablePropertiesColl
   return new Collector;  // NOLINT: RocksDB takes it
 }
 
-ExpiredCount CountExpired(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family, ShardTime flushed) {
-  ExpiredCount count;
+TableSums SumTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family, ShardTime now) {
+  TableSums sums;
   rocksdb::TablePropertiesCollection tables;
-  if (!db->GetPropertiesOfAllTables(family, &tables).ok()) return count;
+  if (!db->GetPropertiesOfAllTables(family, &tables).ok()) return sums;
   for (const auto& [file, properties] : tables) {
-    count.entries += properties->num_entries;
+    sums.entries += properties->num_entries;
+    sums.bytes += properties->raw_key_size + properties->raw_value_size -
+                  kInternalKeyBytes * properties->num_entries;
+    sums.deletes += properties->num_deletions;
+    sums.range_deletes += properties->num_range_deletions;
     const auto found = properties->user_collected_properties.find(kProperty);
     if (found == properties->user_collected_properties.end()) continue;
-    if (const auto ends = EndTimes::Decode(found->second); ends.ok()) {
-      count.expired += ends->EndedBy(flushed);
+    const Result<EndTimes> ends = EndTimes::Decode(found->second);
+    if (!ends.ok()) continue;
+    sums.expired += ends->EndedBy(now);
+    const ShardTime next = ends->NextEnd(now);
+    if (next != ShardTime() && (sums.next_end == ShardTime() || next < sums.next_end)) {
+      sums.next_end = next;
     }
   }
-  return count;
+  return sums;
 }
 
 }  // namespace ringfort::rocks

@@ -21,6 +21,8 @@ class EndTimes {
   void Add(ShardTime end);
   /// Ended by then, for sure.
   [[nodiscard]] std::uint64_t EndedBy(ShardTime now) const;
+  /// The first time by which more have ended than by `now`; 0: there is none.
+  [[nodiscard]] ShardTime NextEnd(ShardTime now) const;
   [[nodiscard]] bool empty() const { return steps_.empty(); }
 
   /// Raw: how wide the steps are, in powers of two of a microsecond, 1 byte | for each step its
@@ -42,14 +44,21 @@ class EndTimesCollectors final : public rocksdb::TablePropertiesCollectorFactory
   [[nodiscard]] const char* Name() const override { return "ringfort.EndTimes"; }
 };
 
-struct ExpiredCount {
+/// What the files of a family hold, by their properties.
+struct TableSums {
+  /// Tombstones and old versions too.
   std::uint64_t entries = 0;
+  /// Of keys and values, not compressed.
+  std::uint64_t bytes = 0;
+  /// Tombstones, those of ranges among them.
+  std::uint64_t deletes = 0;
+  std::uint64_t range_deletes = 0;
   std::uint64_t expired = 0;
-  /// A merge reads and writes all of them.
-  [[nodiscard]] bool IsWorthAMerge() const { return expired >= 1000 && 4 * expired >= entries; }
+  /// As EndTimes::NextEnd.
+  ShardTime next_end;
 };
 
-/// What the files of the family hold, by their properties.
-ExpiredCount CountExpired(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family, ShardTime flushed);
+/// All 0 where the properties cannot be read.
+TableSums SumTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family, ShardTime now);
 
 }  // namespace ringfort::rocks

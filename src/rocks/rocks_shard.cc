@@ -219,8 +219,11 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
     return error;
   }
   writing.SetDone();
-  if (batch.HasDeleteRange())
-    CountUnflushed(kRangeBytes * std::ranges::count_if(mutations, IsRange));
+  if (batch.HasDeleteRange()) {  // With applying_: ranges are never among the recent writes.
+    const std::int64_t ranges = std::ranges::count_if(mutations, IsRange);
+    unflushed_range_deletes_ += static_cast<std::uint64_t>(ranges);
+    CountUnflushed(kRangeBytes * ranges);
+  }
   return {};
 }
 
@@ -317,6 +320,7 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   std::size_t applied_bytes = 0;
   for (const Mutation& one : mutations) {
     applied_bytes += kMemtableOverhead + one.key.size() + one.value_bytes();
+    if (one.kind != Mutation::Kind::kPut) ++unflushed_deletes_;
   }
   CountUnflushed(static_cast<std::int64_t>(applied_bytes));
   return {};
@@ -366,6 +370,8 @@ Status RocksShard::BeginFlush(bool may_wait) {
     return error;
   }
   CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
+  unflushed_deletes_ = 0;
+  unflushed_range_deletes_ = 0;
   flush_wanted_ = false;
   return {};
 }
@@ -482,14 +488,6 @@ bool RocksShard::FlushWouldWaitForCompaction() const {
   // Damaged data are not compacted, and nothing waits for it.
   return std::strtoul(tables.c_str(), nullptr, 10) >= kLevel0TablesMax &&
          !place_.db->GetOptions(place_.family).disable_auto_compactions;
-}
-
-std::uint64_t RocksShard::size_bytes() const {
-  std::uint64_t files = 0;
-  std::uint64_t memory = 0;
-  place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kLiveSstFilesSize, &files);
-  place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kCurSizeAllMemTables, &memory);
-  return files + memory + RecentBytes();
 }
 
 }  // namespace ringfort::rocks

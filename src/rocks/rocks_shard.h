@@ -79,6 +79,22 @@ class RocksShard final : public storage::ShardData,
     return place_.damage.ok() ? place_.marks->Met(place_.family->GetName()) : place_.damage;
   }
   [[nodiscard]] std::uint64_t size_bytes() const override;
+  [[nodiscard]] ShardTime next_end() const override { return next_end_; }
+  void set_next_end(ShardTime end) { next_end_ = end; }
+
+  /// What was applied since the last flush began.
+  struct Unflushed {
+    std::uint64_t bytes = 0;
+    /// Those of ranges among them.
+    std::uint64_t deletes = 0;
+    std::uint64_t range_deletes = 0;
+    /// That flush has not ended.
+    bool is_flushing = false;
+  };
+  /// Not on a loop.
+  [[nodiscard]] Unflushed unflushed() const;
+  /// The shard's time; 0 before the first Apply. Not on a loop.
+  [[nodiscard]] ShardTime time() const;
 
   /// Flushes, and keeps everything from being applied as long as the lock is held: whoever flushes
   /// once more finds nothing to write. It waits for room on the disk without the lock. Not on a
@@ -160,7 +176,10 @@ class RocksShard final : public storage::ShardData,
   mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
   /// Held while something is applied, or written that is not sealed. Locked before the others.
   mutable std::mutex applying_;
-  storage::Applied written_;  // Guarded by applying_.
+  storage::Applied written_;                           // Guarded by applying_.
+  std::uint64_t unflushed_deletes_ = 0;                // Guarded by applying_.
+  mutable std::uint64_t unflushed_range_deletes_ = 0;  // Guarded by applying_.
+  std::atomic<ShardTime> next_end_{ShardTime()};
   /// A flush waits for the lists: no further one is left to the drainer, or it would wait for ever.
   std::atomic<bool> flush_wanted_{false};  // Changed with applying_.
   /// Held while data and state change together, and while a range takes its view of both. Not while

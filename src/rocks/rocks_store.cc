@@ -1,10 +1,11 @@
-// The column families of an open store: made, opened, rid of what has expired, and dropped.
+// The column families of an open store: made, opened, rid of what is dead, and dropped.
 #include "rocks/rocks_store.h"
 
+#include <algorithm>
+#include <filesystem>
 #include <utility>
 
 #include "base/check.h"
-#include "rocks/end_times.h"
 #include "rocks/family_name.h"
 #include "rocks/rocks_status.h"
 
@@ -82,6 +83,13 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .damage = family.damage});
     if (!shard.ok()) return shard.status();
     family.shard = *std::move(shard);
+    family.reclaimer = std::make_unique<Reclaimer>(
+        Reclaimer::Place{.db = db_.get(),
+                         .shard = family.shard.get(),
+                         .budgets = &budgets_,
+                         .marks = marks_.get(),
+                         .room_bytes = [this] { return BytesForMerges(); },
+                         .is_over = [this] { return closing_ || reclaim_unwanted_; }});
   }
   // Counts who has it open.
   const std::shared_ptr<RocksShard> open(family.shard.get(), [](RocksShard*) {});
@@ -94,65 +102,50 @@ void RocksStore::EndWaiting() {
   budgets_.writes->EndWaiting();
 }
 
-void RocksStore::ReclaimExpired() {
+storage::DiskSpace RocksStore::Space() const {
+  std::error_code unknown;  // Then all is free: the writes will show what is wrong with the disk.
+  const std::filesystem::space_info found = std::filesystem::space(options_.dir, unknown);
+  return {found.capacity, found.available};
+}
+
+// Below half of the reserve the node takes no deletes, and only what is small may still help.
+std::uint64_t RocksStore::BytesForMerges() const {
+  const storage::DiskSpace space = Space();
+  const std::uint64_t free = space.free_bytes;
+  const std::uint64_t kept = storage::ReserveOf(space, options_.disk_reserve_bytes) / 2;
+  return std::clamp(free - std::min(free, kept), free / 16, free / 2);
+}
+
+void RocksStore::Reclaim(storage::DiskRoom room) {
   std::uint64_t expired = 0;
   for (const Name name : List()) {
     if (closing_) return;
-    expired += Reclaim(name);
+    expired += Reclaim(name, room);
   }
   expired_entries_ = expired;
 }
 
-std::uint64_t RocksStore::Reclaim(Name name) {
-  rocksdb::ColumnFamilyHandle* handle = nullptr;
-  {
-    const std::lock_guard lock(mutex_);
-    const auto found = families_.find(name);
-    // Damaged files are left as they are.
-    if (found == families_.end() || !found->second.damage.ok()) return 0;
-    handle = found->second.handle;
-    if (!marks_->Met(FamilyName(name)).ok()) return 0;
-    reclaimed_ = name;
-  }
-  ExpiredCount count =
-      CountExpired(db_.get(), handle, budgets_.filters->FlushedTime(handle->GetID()));
-  if (count.IsWorthAMerge() && CompactAllFiles(handle)) count.expired = 0;
-  const std::lock_guard lock(mutex_);
+std::uint64_t RocksStore::Reclaim(Name name, storage::DiskRoom room) {
+  std::unique_lock lock(mutex_);
+  const auto found = families_.find(name);
+  if (found == families_.end() || found->second.reclaimer == nullptr) return 0;
+  // Damaged files are left as they are.
+  if (!found->second.damage.ok() || !marks_->Met(FamilyName(name)).ok()) return 0;
+  Reclaimer& reclaimer = *found->second.reclaimer;
+  reclaimed_ = name;
+  reclaim_unwanted_ = false;
+  lock.unlock();
+  const std::uint64_t expired = reclaimer.Run(room);
+  lock.lock();
   reclaimed_.reset();
   reclaim_over_.notify_all();
-  return count.expired;
-}
-
-// Not by CompactRange: that flushes the memtable first, without the applied mark [log.last-batch].
-// In pieces, since a piece cannot be cancelled. An error of the files themselves is heard of by
-// BackgroundErrors, as of every compaction.
-bool RocksStore::CompactAllFiles(rocksdb::ColumnFamilyHandle* family) {
-  rocksdb::ColumnFamilyMetaData tables;
-  db_->GetColumnFamilyMetaData(family, &tables);
-  rocksdb::CompactionOptions options;
-  options.compression = budgets_.column_family.compression_per_level.back();
-  options.output_file_size_limit = budgets_.column_family.target_file_size_base;
-  const auto compact = [&](const std::vector<std::string>& files, int to_level) {
-    if (closing_) return false;
-    const rocksdb::Status compacted = db_->CompactFiles(options, family, files, to_level);
-    marks_->OnCompacted(family->GetName(), compacted);  // Of these RocksDB tells no listener.
-    return compacted.ok();
-  };
-  int base_level = tables.levels.back().level;
-  for (auto level = tables.levels.rbegin(); level->level > 0; ++level) {
-    for (const rocksdb::SstFileMetaData& file : level->files) {
-      base_level = level->level;
-      if (!compact({file.name}, level->level)) return false;
-    }
-  }
-  std::vector<std::string> newest;
-  for (const auto& file : tables.levels.front().files) newest.push_back(file.name);
-  return newest.empty() || compact(newest, base_level);
+  return expired;
 }
 
 Status RocksStore::Drop(Name name) {
   budgets_.writes->WaitForRoom();
   std::unique_lock lock(mutex_);
+  if (reclaimed_ == name) reclaim_unwanted_ = true;
   reclaim_over_.wait(lock, [&] { return reclaimed_ != name; });
   const auto found = families_.find(name);
   if (found == families_.end()) {
@@ -160,6 +153,7 @@ Status RocksStore::Drop(Name name) {
             "there is no " + FamilyName(name) + " in " + options_.dir + " (nothing to drop)"};
   }
   RF_CHECK(found->second.open.expired()) << FamilyName(name) << " is still open";
+  found->second.reclaimer.reset();
   found->second.shard.reset();  // Nothing is flushed any more.
   budgets_.filters->Remove(found->second.handle);
   const rocksdb::Status dropped =
@@ -183,6 +177,7 @@ Status RocksStore::MarkDamaged(Name name, const Status& damage) {
             "there is no " + FamilyName(name) + " in " + options_.dir + " (nothing to mark)"};
   }
   found->second.damage = damage;
+  if (reclaimed_ == name) reclaim_unwanted_ = true;
   // The files are to stay as they are: a compaction would meet the damage, and stop the node.
   const rocksdb::Status kept =
       db_->SetOptions(found->second.handle, {{"disable_auto_compactions", "true"}});

@@ -22,6 +22,7 @@
 #include "rocks/background_errors.h"
 #include "rocks/damage_marks.h"
 #include "rocks/import_room.h"
+#include "rocks/reclaimer.h"
 #include "rocks/rocks_options.h"
 #include "rocks/rocks_shard.h"
 #include "rocks/snapshot_files.h"
@@ -61,10 +62,10 @@ class RocksStore : public storage::ShardStore {
   Result<std::unique_ptr<storage::Import>> BeginImport(
       Name name, storage::Applied applied, std::vector<storage::SnapshotFile> files) override;
 
-  /// Looks at every map and merges the files of those in which many entries have expired: RocksDB
-  /// alone comes back to files that nobody writes to after a month. Takes its time. One caller.
-  void ReclaimExpired();
-  /// How many entries had expired, when ReclaimExpired looked last, and still take space.
+  /// Gives back the space of deleted and expired entries, as Reclaimer::Run says, in every map that
+  /// was opened. Takes its time. One caller.
+  void Reclaim(storage::DiskRoom room = storage::DiskRoom::kEnough);
+  /// How many entries had expired, when Reclaim looked last, and still take space.
   [[nodiscard]] std::uint64_t expired_entries() const { return expired_entries_; }
 
   /// What flushes and compactions have written.
@@ -97,6 +98,8 @@ class RocksStore : public storage::ShardStore {
     /// Since it was opened first: it knows what memory holds, also while nobody has it open.
     std::unique_ptr<RocksShard> shard = nullptr;
     std::weak_ptr<RocksShard> open = {};
+    /// With `shard`.
+    std::unique_ptr<Reclaimer> reclaimer = nullptr;
     /// As it was found when the store was opened, or marked since.
     Status damage = {};
   };
@@ -111,6 +114,9 @@ class RocksStore : public storage::ShardStore {
   [[nodiscard]] Status CheckNotThere(Name name) const;
   [[nodiscard]] IoBudget io_budget() const { return {budgets_.db.rate_limiter.get(), &closing_}; }
   Status Adopt(Name name, const rocksdb::ExportImportFilesMetaData& tables);
+  [[nodiscard]] storage::DiskSpace Space() const;
+  /// As Reclaimer::Place::room_bytes.
+  [[nodiscard]] std::uint64_t BytesForMerges() const;
   /// So many bytes imports may fill: what is free, less the reserve.
   [[nodiscard]] std::uint64_t BytesForImports() const;
   /// Makes, imports or drops column families by `change`, which nobody on a loop waits for. The
@@ -119,9 +125,7 @@ class RocksStore : public storage::ShardStore {
   rocksdb::Status ChangeFamilies(const std::function<rocksdb::Status()>& change);
   void FlushBeforeClose();
   /// Returns how many of its entries have expired.
-  std::uint64_t Reclaim(Name name);
-  /// False: not all, for RocksDB works on some of them, or the store closes.
-  bool CompactAllFiles(rocksdb::ColumnFamilyHandle* family);
+  std::uint64_t Reclaim(Name name, storage::DiskRoom room);
 
   const Options options_;
   const std::shared_ptr<BackgroundErrors> errors_;
@@ -137,14 +141,16 @@ class RocksStore : public storage::ShardStore {
 
   std::atomic<std::uint64_t> tombstones_skipped_{0};
   std::atomic<std::uint64_t> expired_entries_{0};
-  /// Ends ReclaimExpired, exports and imports after the piece that they have under way.
+  /// Ends Reclaim, exports and imports after the piece that they have under way.
   std::atomic<bool> closing_{false};
 
   mutable std::mutex mutex_;
   std::map<Name, Family> families_;  // Guarded by mutex_.
-  /// Whose files are merged now, and when that is over.
+  /// Whose reclaimer runs now, and when that is over.
   std::optional<Name> reclaimed_;  // Guarded by mutex_.
   std::condition_variable reclaim_over_;
+  /// That map is to be dropped, or was found damaged.
+  std::atomic<bool> reclaim_unwanted_{false};
 };
 
 }  // namespace ringfort::rocks

@@ -1,4 +1,4 @@
-// How a replica's data are read: one key, a range, or all of them.
+// How a replica's data are read: one key, a range, all of them, or how much they are.
 #include <utility>
 
 #include <rocksdb/perf_context.h>
@@ -55,10 +55,11 @@ class RocksCursor final : public storage::Cursor {
     options.background_purge_on_iterator_cleanup = true;  // It may end on a loop.
     iterator_ = std::make_unique<CheckedIterator>(db, family, options);
     again_ = std::make_unique<CheckedIterator>(db, family, options);
-    iterator_->SeekToFirst();
   }
 
   Result<bool> Next(std::size_t bytes_max, const Visit& visit) override {
+    // Not while the cursor is made, and applies wait: it may pass millions of tombstones.
+    if (!std::exchange(has_begun_, true)) iterator_->SeekToFirst();
     std::size_t bytes = 0;
     rocksdb::Status status;
     do {
@@ -102,6 +103,7 @@ class RocksCursor final : public storage::Cursor {
   /// Of the same moment, for a second try. (A snapshot of RocksDB's would do, too; but where one
   /// ends, it compacts what nobody else asked for, damaged tables among it.)
   std::unique_ptr<CheckedIterator> again_;
+  bool has_begun_ = false;
   std::string last_;
   /// What last_ was at the first failure.
   std::string failed_behind_;
@@ -193,6 +195,24 @@ std::unique_ptr<storage::Cursor> RocksShard::OpenCursor() {
   const std::lock_guard lock(applying_);
   WriteLast(/*may_wait=*/true).IgnoreError();  // The store has the error, and the node stops.
   return std::make_unique<RocksCursor>(place_.db, place_.family);
+}
+
+std::uint64_t RocksShard::size_bytes() const {
+  std::uint64_t files = 0;
+  std::uint64_t memory = 0;
+  place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kLiveSstFilesSize, &files);
+  place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kCurSizeAllMemTables, &memory);
+  return files + memory + RecentBytes();
+}
+
+RocksShard::Unflushed RocksShard::unflushed() const {
+  const std::lock_guard lock(applying_);
+  return {unflushed_bytes_, unflushed_deletes_, unflushed_range_deletes_, IsFlushing()};
+}
+
+ShardTime RocksShard::time() const {
+  const std::lock_guard lock(state_mutex_);
+  return time_;
 }
 
 }  // namespace ringfort::rocks

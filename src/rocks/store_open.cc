@@ -81,10 +81,11 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(Options options) {
   if (Status unlocked = CheckUnlocked(options.dir); !unlocked.ok()) return unlocked;
 
   std::unique_ptr<RocksStore> store(new RocksStore(std::move(options)));
+  // First: what snapshots have left may be what fills the disk. A full disk explains a failure.
+  const Status cleaned = store->temporary_.Clean();
   if (Status room = store->CheckRoom(); !room.ok()) return room;
+  if (!cleaned.ok()) return cleaned;
   if (Status opened = store->OpenFiles(exists); !opened.ok()) return opened;
-  // Only now: the directory is ours since RocksDB has its lock.
-  if (Status cleaned = store->temporary_.Clean(); !cleaned.ok()) return cleaned;
   if (Status checked = store->CheckFormat(); !checked.ok()) return checked;
   if (Status checked = store->CheckIncarnation(); !checked.ok()) return checked;
   store->budgets_.writes->BeginToWait();

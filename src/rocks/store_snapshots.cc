@@ -56,9 +56,7 @@ Result<std::unique_ptr<storage::Import>> RocksStore::BeginImport(
 }
 
 std::uint64_t RocksStore::BytesForImports() const {
-  std::error_code unknown;  // Then all is free: the writes will show what is wrong with the disk.
-  const std::filesystem::space_info found = std::filesystem::space(options_.dir, unknown);
-  const storage::DiskSpace space{found.capacity, found.available};
+  const storage::DiskSpace space = Space();
   return space.free_bytes -
          std::min(space.free_bytes, storage::ReserveOf(space, options_.disk_reserve_bytes));
 }

@@ -14,7 +14,6 @@ namespace ringfort::server {
 namespace {
 
 constexpr std::size_t kPoolThreads = 4;
-constexpr Duration kReclaimPause = std::chrono::minutes(5);
 constexpr std::size_t kApplyThreads = 2;
 constexpr std::uint32_t kEventLinesPerSecond = 10;
 /// Of one shard's log: what its followers usually lack.
@@ -135,8 +134,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   node::NodeOptions options = MakeNodeOptions(config.shards);
   node_ = std::make_unique<node::Node>(std::move(options), std::move(config), dir_->identity(),
                                        std::move(services));
-  reclaims_ = std::make_unique<Chore>(kReclaimPause, loops.front(), pool_.get(),
-                                      [this] { shards_->ReclaimExpired(); });
+  reclaims_ = std::make_unique<Reclaims>(shards_.get(), loops.front(), pool_.get());
   loop_delay_ = std::make_unique<LoopDelay>(std::vector<env::Loop*>(loops.begin(), loops.end()));
   load_points_ = std::make_unique<Chore>(LoadHistory::kStep, loops.front(), pool_.get(),
                                          [this] { AddLoadPoint(); });
@@ -144,6 +142,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
       std::vector<std::string>{flags_.data_dir, dir_->log_dir(), dir_->data_dir()},
       flags_.disk_reserve_bytes, loops.front(), pool_.get(),
       [this](storage::DiskRoom room, const storage::DiskSpace& space) {
+        reclaims_->SetRoom(room);
         node_->SetRoom(room, space.free_bytes,
                        storage::ReserveOf(space, flags_.disk_reserve_bytes));
       });

@@ -166,6 +166,8 @@ class MemoryShardData : public storage::ShardData {
     return {};
   }
 
+  [[nodiscard]] ShardTime next_end() const override { return whims_.next_end; }
+
   [[nodiscard]] std::uint64_t size_bytes() const override {
     const std::lock_guard lock(mutex_);
     std::uint64_t bytes = 0;

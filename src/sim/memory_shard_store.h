@@ -22,6 +22,7 @@ struct ShardStoreWhims {
   std::uint32_t flush_one_in = 0;     ///< An Apply is followed by a flush that nobody asked for.
   std::uint32_t miss_one_in = 0;      ///< A read of depth kMemory answers kUnavailable.
   std::uint32_t overload_one_in = 0;  ///< An Apply that may not wait answers kOverloaded.
+  ShardTime next_end = {};            ///< No whim: what ShardData::next_end says.
 };
 
 /// For who watches: the applied mark of a shard moves, from one to the other.

@@ -168,6 +168,10 @@ class ShardData {
   /// Cheap.
   [[nodiscard]] virtual Status damage() const { return {}; }
 
+  /// Once the shard's time has come so far, the store may have space to give back. 0: it waits for
+  /// no time. Cheap, and some minutes old.
+  [[nodiscard]] virtual ShardTime next_end() const { return {}; }
+
   /// Roughly how many bytes the data takes on disk and in memory.
   [[nodiscard]] virtual std::uint64_t size_bytes() const = 0;
 };

@@ -17,6 +17,7 @@
 #include <map>
 #include <string>
 
+#include "base/random.h"
 #include "tests/integration/local_cluster.h"
 #include "tools/chaos/separate_machines.h"
 
@@ -48,9 +49,10 @@ class FullDisk : public testing::Test {
   static void SetUpTestSuite() { *why_not_ = OwnMounts(); }
 
   /// Nodes 1 to `small` of the cluster have a small disk.
-  void StartCluster(std::uint32_t nodes, std::uint32_t small) {
+  void StartCluster(std::uint32_t nodes, std::uint32_t small, std::uint32_t log_mb = 32) {
     cluster_ = std::make_unique<LocalCluster>(nodes, 8);
-    cluster_->AddFlags({"--write_buffer_mb=8", "--log_segment_mb=4", "--log_mb=32"});
+    cluster_->AddFlags({"--write_buffer_mb=8", "--log_segment_mb=" + std::to_string(log_mb / 8),
+                        "--log_mb=" + std::to_string(log_mb)});
     for (std::uint32_t node = 1; node <= small; ++node) {
       const auto dir = cluster_->data_dir(node);
       std::filesystem::create_directory(dir);
@@ -128,6 +130,77 @@ class FullDisk : public testing::Test {
   std::unique_ptr<Client> client_;
   std::vector<std::filesystem::path> mounted_;
 };
+
+/// 32 MB in files, on the only node, whose disk is full.
+class FullOfEntries : public FullDisk {
+ protected:
+  void FillWith(const PutOptions& options, int shard_keys = 16) {
+    StartCluster(1, 1, /*log_mb=*/8);
+    Random random(1);
+    std::string value(100'000, '\0');
+    for (int i = 0; i < 320; ++i) {
+      for (char& byte : value) byte = static_cast<char>(random.Next());
+      ASSERT_TRUE(
+          client_->Put({KeyOf(i % shard_keys), "large-" + std::to_string(i)}, value, options).ok());
+    }
+    ASSERT_EQ(cluster_->Stop(1), 0);
+    cluster_->Start(1);
+    ASSERT_TRUE(Eventually(seconds(30), [&] { return AllPutsWork(); }));
+    // What the log may still give back is too little to end it.
+    ASSERT_TRUE(
+        Eventually(seconds(30), [&] { return client_->NodeStatus(1)->log_bytes <= 4U << 20; }));
+    Fill(1, kFullMiB, DiskRoom::kFull);
+  }
+  void ExpectRoomSoon() {
+    const auto is_emptied = [this] {
+      std::uintmax_t bytes = 0;
+      for (const auto& file : std::filesystem::directory_iterator(cluster_->data_dir(1) / "data")) {
+        std::error_code gone;
+        const std::uintmax_t size = file.file_size(gone);
+        if (!gone) bytes += size;
+      }
+      return bytes < 28'000'000;
+    };
+    EXPECT_TRUE(Eventually(seconds(60), is_emptied)) << cluster_->Output(1);
+    EXPECT_TRUE(Eventually(seconds(30), [&] { return AllPutsWork(); })) << cluster_->Output(1);
+  }
+};
+
+// [node.reclaim]
+TEST_F(FullOfEntries, TakesPutsAgainOnceTheyAreDeleted) {
+  FillWith({});
+  ExpectPut(0, Code::kDiskFull);
+  for (int i = 0; i < 16; ++i) ASSERT_TRUE(client_->DeleteRange(KeyOf(i), {}).ok());
+  ExpectRoomSoon();
+}
+
+TEST_F(FullOfEntries, TakesPutsAgainOnceTheyHaveEnded) {
+  PutOptions options;
+  options.ttl = seconds(8);
+  FillWith(options);
+  ExpectRoomSoon();
+}
+
+// Its merge would write more than is left above half of the reserve, and then wait for ever.
+TEST_F(FullOfEntries, IsNotFilledByAMergeThatHasNoRoom) {
+  FillWith({}, /*shard_keys=*/1);
+  ASSERT_TRUE(client_->DeleteRange(KeyOf(0), {.begin = "large-1", .end = "large-2"}).ok());
+  const auto worsens = [&] { return client_->NodeStatus(1)->disk_room == DiskRoom::kExhausted; };
+  EXPECT_FALSE(Eventually(seconds(5), worsens)) << cluster_->Output(1);
+  ASSERT_TRUE(client_->DeleteRange(KeyOf(0), {}).ok());
+  ExpectRoomSoon();
+}
+
+// A snapshot was on its way when the node ended.
+TEST_F(FullDisk, OfWhatTheNodeItselfHasLeftDoesNotKeepItFromStarting) {
+  StartCluster(1, 1);
+  ASSERT_EQ(cluster_->Stop(1), 0);
+  const auto left = cluster_->data_dir(1) / "data" / "snapshots" / "1";
+  ASSERT_TRUE(std::filesystem::create_directory(left));
+  FillUp(left);
+  cluster_->Start(1);
+  EXPECT_TRUE(Eventually(seconds(30), [&] { return AllPutsWork(); })) << cluster_->Output(1);
+}
 
 TEST_F(FullDisk, WithoutInodes) {
   StartCluster(1, 1);

@@ -244,6 +244,28 @@ TEST_F(PrimaryOfEntriesThatEnd, AClockThatNobodyAgreesWithDoesNotEndThem) {
   EXPECT_TRUE(got->response.got().entries(0).found());
 }
 
+class PrimaryWithEndsInFiles : public PrimaryOfEntriesThatEnd {
+ protected:
+  PrimaryWithEndsInFiles()
+      : PrimaryOfEntriesThatEnd({.whims = {.next_end = ShardTime(2 * kSecondUs)}}) {}
+};
+
+// [node.reclaim]
+TEST_F(PrimaryWithEndsInFiles, MovesTheShardsTimeOnceThoughNobodyAsks) {
+  const LogIndex before = world_.replica().raft().log().last_index();
+  const auto proposed_after_a_look = [&] {
+    world_.replica().NoticeEnds(world_.Now());
+    return world_.replica().raft().log().last_index() - before;
+  };
+  EXPECT_EQ(proposed_after_a_look(), 0U) << "nothing has ended";
+  world_.time_of_day = ShardTime(3 * kSecondUs);
+  EXPECT_EQ(proposed_after_a_look(), 1U);
+  EXPECT_EQ(proposed_after_a_look(), 1U) << "it is on its way";
+  Commit();
+  EXPECT_EQ(world_.replica().raft().applied(), before + 1);
+  EXPECT_EQ(proposed_after_a_look(), 1U);
+}
+
 class PrimaryThatReadsFromDisk : public PrimaryOfEntriesThatEnd {
  protected:
   PrimaryThatReadsFromDisk() : PrimaryOfEntriesThatEnd({.whims = {.miss_one_in = 1}}) {}

@@ -94,17 +94,31 @@ TEST_F(ExpiredEntries, OfAMapThatNobodyWritesToAreDroppedOnceTheyAreMany) {
   for (int i = 0; i < 2000; ++i) Put("forever-" + std::to_string(i), {});
   clock_.time = ShardTime(4'000'000);
   ASSERT_TRUE(data_->Flush().ok());
-  store_->ReclaimExpired();
+  store_->Reclaim();
   EXPECT_EQ(store_->expired_entries(), 0U);
   EXPECT_TRUE(IsStored("ending-2"));
 
   clock_.time = ShardTime(10'000'000);
   Put("later", {});
   ASSERT_TRUE(data_->Flush().ok());
-  store_->ReclaimExpired();
+  store_->Reclaim();
   EXPECT_EQ(store_->expired_entries(), 0U);
   EXPECT_FALSE(IsStored("ending-1"));
   EXPECT_TRUE(IsStored("forever-1"));
+}
+
+// [node.reclaim]
+TEST_F(ExpiredEntries, AreDroppedThoughTheirEndIsKnownOnlyInMemory) {
+  for (int i = 0; i < 1500; ++i) Put("ending-" + std::to_string(i), ShardTime(5'000'000));
+  ASSERT_TRUE(data_->Flush().ok());
+  store_->Reclaim();
+  EXPECT_GE(data_->next_end(), ShardTime(5'000'000));
+  EXPECT_LT(data_->next_end(), ShardTime(6'100'000));
+  clock_.time = data_->next_end();
+  ASSERT_TRUE(data_->Apply({}, {LogIndex(++index_), Term(1)}, true).ok());
+  store_->Reclaim();
+  EXPECT_FALSE(IsStored("ending-1"));
+  EXPECT_EQ(data_->next_end(), ShardTime());
 }
 
 class ManyExpiredEntries : public ExpiredEntries {
@@ -118,7 +132,7 @@ class ManyExpiredEntries : public ExpiredEntries {
 
 TEST_F(ManyExpiredEntries, StayInFilesThatAreMarkedAsDamaged) {
   ASSERT_TRUE(store_->MarkDamaged(kEnding, {Code::kCorruption, "a bad block"}).ok());
-  store_->ReclaimExpired();
+  store_->Reclaim();
   EXPECT_TRUE(IsStored("ending-1"));
 }
 
@@ -126,7 +140,7 @@ TEST_F(ManyExpiredEntries, StayInFilesThatAreMarkedAsDamaged) {
 TEST_F(ManyExpiredEntries, WhoseMergeMeetsDamageHaveItMarked) {
   const std::string table = std::ranges::max(scratch_.data_files());
   FlipByte(table, std::filesystem::file_size(table) / 2);
-  store_->ReclaimExpired();
+  store_->Reclaim();
   EXPECT_EQ(data_->damage().code(), Code::kCorruption);
   EXPECT_TRUE(store_->health().ok());
 }
@@ -138,7 +152,7 @@ TEST_F(ExpiredEntries, AreDroppedWithoutFlushingDataAheadOfTheirMark) {
   ASSERT_TRUE(data_->Flush().ok());
   Put("later", {});
   ASSERT_TRUE(data_->Range({}, ReadDepth::kDisk).ok());  // From here on it is in the memtable.
-  store_->ReclaimExpired();
+  store_->Reclaim();
   ASSERT_FALSE(IsStored("ending-1"));
 
   data_->Detach(&clock_);
@@ -152,7 +166,7 @@ TEST_F(ExpiredEntries, AreCountedWhileTheyAreFew) {
   for (int i = 0; i < 100; ++i) Put("ending-" + std::to_string(i), ShardTime(5'000'000));
   clock_.time = ShardTime(10'000'000);
   ASSERT_TRUE(data_->Flush().ok());
-  store_->ReclaimExpired();
+  store_->Reclaim();
   EXPECT_EQ(store_->expired_entries(), 100U);
   EXPECT_TRUE(IsStored("ending-1"));
 }
