@@ -141,7 +141,8 @@ class RINGFORT_EXPORT Client {
   Result<ScanPage> Scan(std::string_view shard_key, const ScanRange& range = {},
                         const ScanOptions& options = {});
   /// One page of the whole store. `resume` is empty for the first, then the last page's `resume`.
-  /// With kAnyReplica, a follower judges times to live as of its shard's last write.
+  /// With kAnyReplica, a follower may show entries that ended since their shard's last write: they
+  /// have 1 ms left.
   Result<ScanAllPage> ScanAll(std::string_view resume = {}, const ScanOptions& options = {});
 
   void AsyncGet(const Key& key, const GetOptions& options, Callback<Result<Found>> callback);

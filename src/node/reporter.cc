@@ -50,7 +50,7 @@ Reporter::Look Reporter::LookAt(ShardLoop& loop) {
     replica.NoticeDamage();
     replica.NoticeEnds(now);
     ++look.replicas;
-    look.data_bytes += replica.DataBytes();
+    look.data_bytes += replica.DataBytes(now);
     look.load_ns += replica.Load(now);
     if (replica.AppliesLate() || !replica.IsSettled()) look.ready = false;
     if (replica.raft().role() == raft::Role::kPrimary) {

@@ -21,6 +21,7 @@ constexpr Duration kAloneMax = std::chrono::seconds(3);
 constexpr std::uint64_t kLoadShownMin = 500'000;
 // Who lacks more entries than this has not caught up, though it is being sent them.
 constexpr std::uint64_t kLagMax = 10'000;
+constexpr Duration kDataBytesAgeMax = std::chrono::minutes(1);
 // Stale replicas that wait for an answer at the same time; the others ask again.
 constexpr std::size_t kStaleReplicasMax = 64;
 
@@ -145,7 +146,7 @@ void Replica::FillReport(proto::LedReport* report, MonotonicTime now) {
   report->set_term(raft_.term().value());
   report->set_changing(raft_.commit() < raft_.members().index || !raft_.serving());
   wire::EncodeMembers(raft_.members(), report->mutable_members());
-  report->set_data_bytes(Rounded(DataBytes()));
+  report->set_data_bytes(Rounded(DataBytes(now)));
   const std::uint64_t load = load_.NanosecondsPerSecond(now);
   report->set_load_ns(load < kLoadShownMin ? 0 : Rounded(load));
   report->set_refused(refused_order_);
@@ -162,11 +163,13 @@ void Replica::FillReport(proto::LedReport* report, MonotonicTime now) {
   }
 }
 
-// To ask the store takes a lock: not for thousands of shards at which nothing happens.
-std::uint64_t Replica::DataBytes() {
-  if (data_bytes_at_ != raft_.applied()) {
+// To ask the store takes a lock: seldom for thousands of shards at which nothing happens. But the
+// store may have given space back meanwhile [node.reclaim].
+std::uint64_t Replica::DataBytes(MonotonicTime now) {
+  if (data_bytes_at_ != raft_.applied() || now >= data_bytes_until_) {
     data_bytes_ = data_->size_bytes();
     data_bytes_at_ = raft_.applied();
+    data_bytes_until_ = now + kDataBytesAgeMax;
   }
   return data_bytes_;
 }

@@ -23,7 +23,7 @@ Status TooLate() {
 /// Whether the entry is there; notes in `time` where the clock alone says that it is not.
 bool IsThere(const storage::Value& value, ReadTime* time) {
   if (storage::HasExpired(value.expires_at, time->applied)) return false;
-  time->is_behind = time->is_behind || storage::HasExpired(value.expires_at, time->now);
+  if (!time->by_log && storage::HasExpired(value.expires_at, time->now)) time->is_behind = true;
   return true;
 }
 

@@ -18,7 +18,9 @@ struct ReadTime {
   ShardTime applied;
   /// What the clock shows.
   ShardTime now;
-  /// Set when something that was read has expired by the clock alone. The answer is void: the
+  /// What has expired by the clock alone is shown, with 1 ms left.
+  bool by_log = false;
+  /// Else set when something that was read has expired by the clock alone. The answer is void: the
   /// shard's time has to pass that first.
   bool is_behind = false;
 };

@@ -115,7 +115,9 @@ void Replica::FinishReads(MonotonicTime now) {
 }
 
 ReadTime Replica::TimeOf(const Request& read, MonotonicTime now) {
-  return read.by_log_time ? ReadTime{shard_time_, shard_time_} : TimeAt(now);
+  ReadTime time = TimeAt(now);
+  time.by_log = read.by_log_time;
+  return time;
 }
 
 ReadTime Replica::TimeAt(MonotonicTime now) {

@@ -161,8 +161,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void ApplyOrder(const proto::ShardOrder& order, MonotonicTime now);
   /// Of a primary, for the meta group's.
   void FillReport(proto::LedReport* report, MonotonicTime now);
-  /// About so many bytes its data take: as of the last time that they changed.
-  std::uint64_t DataBytes();
+  /// About so many bytes its data take: as of their last change, or of a minute ago.
+  std::uint64_t DataBytes(MonotonicTime now);
   /// Nobody leads the shard, and this voter with those on `nodes` could elect somebody, who may
   /// need it then.
   [[nodiscard]] bool AwaitsElection(const std::vector<NodeId>& nodes, MonotonicTime now) const;
@@ -387,9 +387,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Who has said since then that this replica is no member; whether a primary is among them.
   std::set<NodeId> removed_by_;
   bool removed_by_primary_ = false;
-  /// What DataBytes told last, and what was applied then.
+  /// What DataBytes told last, what was applied then, and until when it holds.
   std::uint64_t data_bytes_ = 0;
   std::optional<LogIndex> data_bytes_at_;
+  MonotonicTime data_bytes_until_ = kNever;
   /// Why the last order was refused; empty when it was not.
   std::string refused_order_;
   /// To whom the role was handed over since this replica led last: a hint for clients.

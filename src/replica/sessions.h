@@ -27,7 +27,8 @@ using SessionTime = StrongNumber<struct SessionTimeTag, std::uint64_t>;
 
 /// A shard keeps at most so many sessions [session.bounds].
 inline constexpr std::size_t kSessionsMax = 8192;
-/// A session that is not used for so much session time is forgotten: 24 hours.
+/// A session that is not used for so much session time is forgotten when the next is opened: 24
+/// hours.
 inline constexpr std::uint64_t kSessionLifetimeUs = std::uint64_t{24} * 3600 * 1'000'000;
 
 /// A client ends at most so many writes that its shard never hears of, before one that it does: a

@@ -244,6 +244,23 @@ TEST_F(PrimaryOfEntriesThatEnd, AClockThatNobodyAgreesWithDoesNotEndThem) {
   EXPECT_TRUE(got->response.got().entries(0).found());
 }
 
+// An export of a shard that nobody wrote to gave each entry its whole time to live anew.
+TEST_F(PrimaryOfEntriesThatEnd, AsAFollowerTellsWhatIsLeftByTheClock) {
+  AskPut("a", 1000);
+  AskPut("b", 100'000);
+  world_.replica().StepDown(world_.Now());
+  world_.Settle();
+  world_.time_of_day = ShardTime(61 * kSecondUs);
+  proto::Request request;
+  request.mutable_scan()->set_whole_shard(true);
+  request.mutable_scan()->set_consistency(proto::Get::ANY_REPLICA);
+  const auto scan = world_.Ask(request);
+  world_.Settle();
+  ASSERT_EQ(scan->response.scan_page().entries_size(), 2);
+  EXPECT_EQ(scan->response.scan_page().entries(0).ttl_ms(), 1U);
+  EXPECT_NEAR(static_cast<double>(scan->response.scan_page().entries(1).ttl_ms()), 40'000, 100);
+}
+
 class PrimaryWithEndsInFiles : public PrimaryOfEntriesThatEnd {
  protected:
   PrimaryWithEndsInFiles()

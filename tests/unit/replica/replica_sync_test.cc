@@ -83,6 +83,16 @@ TEST_F(Follower, WhoseApplyWaitsIsNotReadyToLead) {
   EXPECT_FALSE(follower_.replica().AppliesLate());
 }
 
+// A move of an emptied shard waited for room for all that it had held [node.reclaim].
+TEST_F(Follower, TellsThatItsDataHaveShrunkWithoutAnEntry) {
+  storage::ShardData& data = *follower_.replica().data();
+  using Kind = storage::Mutation::Kind;
+  ASSERT_TRUE(data.Apply({{Kind::kPut, "key", std::string(5000, 'x')}}, {}, true).ok());
+  EXPECT_GE(follower_.replica().DataBytes(follower_.Now()), 5000U);
+  ASSERT_TRUE(data.Apply({{Kind::kDelete, "key", ""}}, {}, true).ok());
+  EXPECT_LT(follower_.replica().DataBytes(follower_.Now() + std::chrono::minutes(1)), 5000U);
+}
+
 // Relaxed durability can forget what a majority had. Who still has it must not answer with it.
 TEST_F(Follower, WhoCommittedWhatItsPrimaryLacksSaysSoAndAnswersNobody) {
   const raft::Entry noop{Term(1), LogIndex(1), raft::EntryKind::kNoop, SharedBytes()};
