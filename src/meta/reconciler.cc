@@ -379,7 +379,7 @@ class Round {
       if (there.room != storage::DiskRoom::kEnough || there.disk_free_bytes < needed) {
         progress->stuck = "the disk of " + Name(node) + " has " + Mebibytes(there.disk_free_bytes) +
                           " free, the move needs " + Mebibytes(needed) +
-                          " (free space there, or lower the node's weight)";
+                          " (free space there, or raise the others' weights)";
         return false;
       }
     }

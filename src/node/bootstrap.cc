@@ -141,7 +141,8 @@ std::string Bootstrap::waiting_for() const {
   if (storing_) return "the cluster's creation record is being stored (this takes a moment)";
   if (left_out_) {
     return "the cluster has no node " + std::to_string(self_.node.value()) +
-           " (give --node the number of one of its nodes)";
+           " among those that it began with (correct --node; a node that joined later starts with "
+           "--join in place of --config)";
   }
   if (exists_elsewhere_) {
     return "another node already belongs to a cluster of this name (waiting for its record; a node "

@@ -18,10 +18,12 @@ void Node::RunOnceIntroduced() {
     if (node.id == self_.node || node.state == ring::NodeState::kRemoved) continue;
     if (peers_.HasConnected(node.id) || (over && node.id != refused_by)) continue;
     if (over) {
-      waiting_for_.Set("node " + std::to_string(refused_by.value()) +
-                       " has refused this directory as an old copy at an earlier start, and has "
-                       "not taken it since (start that node; if it is lost for good, remove it "
-                       "from the cluster, or start this one once with --start_empty)");
+      waiting_for_.Set(
+          "node " + std::to_string(refused_by.value()) +
+          " has refused this directory as an old copy at an earlier start, and has "
+          "not taken it since (start that node; if it is lost for good and the others serve, start "
+          "this one once with --start_empty; if the directories of all nodes were put back from "
+          "copies, run `ringfortd --data_dir=DIR --accept_old_copies` on each of them, stopped)");
     }
     return;
   }

@@ -203,7 +203,8 @@ void ShardRecovery::Judge(const Survey& survey, const proto::RecoverShard& reque
       busy = Status(Code::kUnavailable,
                     "node " + std::to_string(node.value()) +
                         " may have a newer copy and cannot say yet: " + described.busy() +
-                        " (try again in a moment)",
+                        " (try again in a moment; if it stays so, ringfortctl doctor says what "
+                        "that node waits for)",
                     Effect::kNotApplied);
     }
     if (described.replica() == 0) continue;

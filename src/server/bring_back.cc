@@ -101,10 +101,11 @@ Status CheckReplaceable(const Step& step) {
     replicas = shards->size();
   }
   if (replicas == 0) return Status::Ok();
-  return WouldNotHelp(step.place + " holds " + std::to_string(replicas) +
-                          " replicas again: the other nodes have replaced those that were lost, so "
-                          "the old ones count for nothing",
-                      "start the node as it is");
+  return WouldNotHelp(
+      step.place + " holds " + std::to_string(replicas) +
+          " replicas again, which the other nodes have filled: the old ones would take their place",
+      "start the node as it is; keep the quarantined stores while any shard lacks a majority, for "
+      "they may hold its last copies");
 }
 
 class Bringing {
@@ -270,6 +271,8 @@ Result<std::string> AcceptOldCopies(const std::string& data_dir, bool dry_run) {
     if (Status status = LeapTerms(**dir); !status.ok()) return status;
   }
   identity.clear_seen();
+  // Who refused it may be lost for good. One that still knows the later start refuses it again.
+  identity.mutable_lineage()->clear_refused_by();
   if (Status status = (*dir)->Replace(identity); !status.ok()) return status;
   return what + " are forgotten: start the node\n";
 }

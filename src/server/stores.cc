@@ -17,13 +17,17 @@ std::string DamageLine(const DataDir& dir, const std::string& why) {
   return "this node begins without replicas, for its peers to fill: " + why +
          "; what is left is moved to " + dir.QuarantineOf(dir.log_dir()) + " and " +
          dir.QuarantineOf(dir.data_dir()) +
-         " (delete the two once `ringfortctl status` shows that every replica has caught up; if "
-         "they "
-         "are needed after all, stop the node and start it with --bring_back=" +
+         " (delete the two once `ringfortctl doctor` says so; if they are needed after all, stop "
+         "the node and start it with --bring_back=" +
          std::to_string(dir.identity().quarantining()) + ")";
 }
 
 Status NotNeeded(const DataDir& dir) {
+  if (dir.is_old_copy()) {
+    return {Code::kConditionFailed,
+            "--start_empty: no other node has a copy of this one's shards, so nothing is given up "
+            "(put the newest directory back, or run --accept_old_copies on every node, stopped)"};
+  }
   return {Code::kConditionFailed,
           "--start_empty: the log and the data in " + dir.log_dir() + " and " + dir.data_dir() +
               " are there and whole, so nothing is given up (start without --start_empty)"};

@@ -152,6 +152,23 @@ TEST(Findings, QuarantinedStores) {
   EXPECT_THAT(found->what_to_do, HasSubstr("--bring_back=7 --dry_run"));
 }
 
+// Three of five nodes gave their stores up. Some shards have filled them again; the others are
+// nowhere but in those stores.
+TEST(Findings, QuarantinedStoresAreKeptWhileAShardHasNoPrimary) {
+  Sample sample;
+  sample.reports[1].status->counters.push_back({"stores_quarantined", 7});
+  const auto advice = [&sample] {
+    const std::vector<Finding> findings = sample.Diagnosed();
+    const auto found = std::ranges::find(findings, "node 2 has quarantined stores", &Finding::what);
+    return found == findings.end() ? "" : found->what_to_do;
+  };
+  EXPECT_THAT(advice(), HasSubstr("delete the two"));
+  for (auto& report : sample.reports) {
+    std::erase_if(report.status->replicas, [](const ReplicaView& one) { return one.shard == 1; });
+  }
+  EXPECT_THAT(advice(), HasSubstr("keep them"));
+}
+
 TEST(Findings, NoneInAClusterThatIsWell) {
   EXPECT_TRUE(Sample().Diagnosed().empty());
 }

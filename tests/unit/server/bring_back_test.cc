@@ -160,6 +160,7 @@ TEST_F(BringBackTest, SeenStartsAreForgottenOnDemand) {
   OpenDir();
   proto::Identity identity = dir_->identity();
   identity.add_seen()->set_node(2);
+  identity.mutable_lineage()->set_refused_by(2);
   ASSERT_TRUE(dir_->Replace(identity).ok());
   dir_.reset();
   ASSERT_TRUE(AcceptOldCopies(path_.string(), /*dry_run=*/true).ok());
@@ -169,6 +170,7 @@ TEST_F(BringBackTest, SeenStartsAreForgottenOnDemand) {
   ASSERT_TRUE(AcceptOldCopies(path_.string(), /*dry_run=*/false).ok());
   OpenDir();
   EXPECT_EQ(dir_->identity().seen_size(), 0);
+  EXPECT_FALSE(dir_->is_old_copy()) << "it would wait for node 2, which may be lost";
 }
 
 // The run: images of different moments, with an election between them. One has entries of a term in

@@ -51,7 +51,7 @@ class Diagnosis {
   std::vector<Finding> Take() {
     Nodes();
     Shards();
-    AddAll(ReplicaFindings(survey_));
+    AddAll(ReplicaFindings(survey_, /*meta_serves=*/state_ != nullptr));
     Versions();
     if (state_ != nullptr) {
       AddAll(MoveFindings(*state_));
@@ -126,15 +126,26 @@ class Diagnosis {
           "the disk of " + NodeName(report.node.id) + " is " + RoomName(status.disk_room),
           cli::BytesText(status.disk_free_bytes) + " are free, and it refuses " +
               (status.disk_room == DiskRoom::kFull ? "puts" : "all writes"),
-          "free space on it, or give it a lower weight: ringfortctl node set-weight");
+          HowToMakeRoom());
     }
+  }
+
+  /// Where each node has a copy of everything, no weight moves anything.
+  [[nodiscard]] std::string HowToMakeRoom() const {
+    const auto active = static_cast<std::size_t>(
+        std::ranges::count(survey_.map.nodes, NodeState::kActive, &NodeView::state));
+    const bool has_spare =
+        !survey_.map.shards.empty() && active > survey_.map.shards.front().replicas.size();
+    return std::string("free space on it, delete entries, or ") +
+           (has_spare ? "give the others a higher weight than it has: ringfortctl node set-weight"
+                      : "add a node: ringfortctl node add");
   }
 
   void FillingUp(std::uint32_t node, const NodeStatusView& status) {
     Add(Severity::kWarning, "the disk of " + NodeName(node) + " is nearly full",
         cli::BytesText(status.disk_free_bytes) + " are free, and with less than " +
             cli::BytesText(status.disk_reserve_bytes) + " it refuses puts",
-        "free space on it, or give it a lower weight: ringfortctl node set-weight");
+        HowToMakeRoom());
   }
 
   void Down(const survey::NodeReport& report) {

@@ -58,13 +58,17 @@ std::pair<std::string, std::string> WhyAndWhatToDo(const std::string& line) {
 }
 
 /// Stores that were quarantined at a start of the node, and are still there.
-void AddQuarantined(const survey::NodeReport& report, std::uint64_t number, Findings* findings) {
+void AddQuarantined(const survey::NodeReport& report, std::uint64_t number, bool all_served,
+                    Findings* findings) {
   const std::string name = "node " + std::to_string(report.node.id);
   const std::string dirs =
       "log.damaged-" + std::to_string(number) + " and data.damaged-" + std::to_string(number);
   if (!report.status->replicas.empty()) {
-    findings->push_back({Severity::kNote, name + " has quarantined stores", dirs,
-                         "delete the two in its data directory once every replica has caught up"});
+    findings->push_back(
+        {Severity::kNote, name + " has quarantined stores", dirs,
+         all_served ? "delete the two in its data directory once every replica has caught up; this "
+                      "note ends with the node's next start"
+                    : "keep them: they may hold the last copies of a shard that has no primary"});
     return;
   }
   findings->push_back(
@@ -200,7 +204,8 @@ std::string RoundTripPeer(const std::string& counter) {
   return counter.substr(kBefore.size(), counter.size() - kBefore.size() - kAfter.size());
 }
 
-void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, Findings* findings) {
+void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool all_served,
+               Findings* findings) {
   const std::string name = "node " + std::to_string(report.node.id);
   AddSlow(name, *report.status, findings);
   for (const ReplicaView& replica : report.status->replicas) AddHot(name, replica, findings);
@@ -277,7 +282,9 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, Findin
     if (const std::string peer = RefusedPeer(counter.name); !peer.empty()) {
       AddRefused(name, peer, counter.value, findings);
     }
-    if (counter.name == "stores_quarantined") AddQuarantined(report, counter.value, findings);
+    if (counter.name == "stores_quarantined") {
+      AddQuarantined(report, counter.value, all_served, findings);
+    }
     if (counter.name == "old_copy") {
       const auto [why, what_to_do] = WhyAndWhatToDo(report.status->waiting_for);
       findings->push_back({Severity::kCritical,
@@ -348,10 +355,11 @@ void AddCrowded(const survey::Survey& survey, Findings* findings) {
 
 }  // namespace
 
-std::vector<Finding> ReplicaFindings(const survey::Survey& survey) {
+std::vector<Finding> ReplicaFindings(const survey::Survey& survey, bool meta_serves) {
+  const bool all_served = meta_serves && survey.has_primaries();
   Findings findings;
   for (const survey::NodeReport& report : survey.nodes) {
-    if (report.status) AddOfNode(report, survey.map.shards.size(), &findings);
+    if (report.status) AddOfNode(report, survey.map.shards.size(), all_served, &findings);
   }
   for (const survey::ShardReport& shard : survey.shards) AddUnequal(shard, &findings);
   AddCrowded(survey, &findings);

@@ -8,6 +8,6 @@
 
 namespace ringfort::ctl {
 
-std::vector<Finding> ReplicaFindings(const survey::Survey& survey);
+std::vector<Finding> ReplicaFindings(const survey::Survey& survey, bool meta_serves);
 
 }  // namespace ringfort::ctl
