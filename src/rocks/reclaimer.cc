@@ -32,6 +32,14 @@ bool Has(const std::vector<rocksdb::SstFileMetaData>& files, const rocksdb::SstF
          files.end();
 }
 
+/// The next that has files, or the last.
+int NextLevel(const std::vector<rocksdb::LevelMetaData>& levels, int level) {
+  const int last = levels.back().level;
+  int next = std::min(level + 1, last);
+  while (next < last && levels[next].files.empty()) ++next;
+  return next;
+}
+
 }  // namespace
 
 std::uint64_t Reclaimer::Run(storage::DiskRoom room) {
@@ -53,6 +61,7 @@ std::uint64_t Reclaimer::Run(storage::DiskRoom room) {
   if (in_vain_at_ == moment && place_.room_bytes() < room_wanted_) return tables.expired;
   in_vain_at_.reset();
   room_wanted_ = kAnyBytes;
+  was_hindered_ = false;
 
   const std::optional<Count> count = CountAll(now);
   if (!count) return tables.expired;
@@ -65,15 +74,29 @@ std::uint64_t Reclaimer::Run(storage::DiskRoom room) {
   }
 
   // A merge knows only the tombstones and the time that are in files [expiry.flushed-time].
+  const bool has_expired = tables.expired > 0 || count->expired_bytes > 0;
   const RocksShard::Unflushed counted = shard.unflushed();
   const bool is_flushed =
-      (counted.deletes == 0 && !counted.is_flushing &&
-       (count->expired_bytes == 0 || flushed_time == now)) ||
-      (HasRoomFor(std::min(counted.bytes, count->live_bytes + count->expired_bytes)) &&
-       shard.FlushUntil(std::chrono::steady_clock::now() + kFlushMax).ok());
-  if (is_flushed && MergeAll(count->live_bytes, count->expired_bytes > 0)) return 0;
-  if (room_wanted_ != kAnyBytes) in_vain_at_ = moment;
-  return tables.expired;
+      counted.deletes == 0 && !counted.is_flushing && (!has_expired || flushed_time == now);
+  const bool all =
+      (is_flushed || Flush(counted.bytes, *count)) && MergeAll(count->live_bytes, has_expired);
+  if (!was_hindered_) in_vain_at_ = moment;
+  return all ? 0 : tables.expired;
+}
+
+bool Reclaimer::Flush(std::uint64_t unflushed_bytes, const Count& count) {
+  std::uint64_t bytes = std::min(unflushed_bytes, count.live_bytes + count.expired_bytes);
+  // With one more file on level 0 RocksDB may merge that, and it does not look for room.
+  const std::vector<rocksdb::LevelMetaData> levels = Levels();
+  const int trigger =
+      place_.db->GetOptions(place_.shard->family()).level0_file_num_compaction_trigger;
+  if (std::ssize(levels.front().files) + 1 >= trigger) {
+    bytes +=
+        std::min(bytes + levels.front().size + levels[NextLevel(levels, 0)].size, count.live_bytes);
+  }
+  if (!HasRoomFor(bytes)) return false;
+  was_hindered_ = !place_.shard->FlushUntil(std::chrono::steady_clock::now() + kFlushMax).ok();
+  return !was_hindered_;
 }
 
 std::optional<Reclaimer::Count> Reclaimer::CountAll(ShardTime now) {
@@ -144,9 +167,7 @@ bool Reclaimer::Merge(int level, const Files& files, std::uint64_t bytes_max) {
   }
   if (names.empty()) return true;
 
-  const int bottom = levels.back().level;
-  int to_level = std::min(level + 1, bottom);
-  while (to_level < bottom && levels[to_level].files.empty()) ++to_level;
+  const int to_level = NextLevel(levels, level);
   for (const rocksdb::SstFileMetaData& below : levels[to_level].files) {
     const bool overlaps = below.smallestkey <= last && first <= below.largestkey;
     if (to_level != level && overlaps) bytes += below.size;
@@ -160,6 +181,7 @@ bool Reclaimer::Merge(int level, const Files& files, std::uint64_t bytes_max) {
   rocksdb::ColumnFamilyHandle* const family = place_.shard->family();
   const rocksdb::Status merged = place_.db->CompactFiles(options, family, names, to_level);
   place_.marks->OnCompacted(family->GetName(), merged);  // Of these RocksDB tells no listener.
+  was_hindered_ = was_hindered_ || !merged.ok();
   return merged.ok();
 }
 

@@ -60,6 +60,8 @@ class Reclaimer {
 
   /// Reads everything. None: it has failed, or the run is over.
   std::optional<Count> CountAll(ShardTime now);
+  /// False: it has no room, or has not ended in time.
+  bool Flush(std::uint64_t unflushed_bytes, const Count& count);
   /// False: not all files.
   bool MergeAll(std::uint64_t live_bytes, bool has_expired);
   /// Into the next level that has files; those of the last level by themselves. It is known to
@@ -70,10 +72,12 @@ class Reclaimer {
   [[nodiscard]] std::vector<rocksdb::LevelMetaData> Levels() const;
 
   const Place place_;
-  /// Of the last run, if another would end alike: it found too little, or lacked room.
+  /// Of the last run, if another would gain nothing.
   std::optional<Moment> in_vain_at_;
   /// With so much room another would get further.
   std::uint64_t room_wanted_ = kAnyBytes;
+  /// This run has met what passes: a slow flush, or files that RocksDB is merging.
+  bool was_hindered_ = false;
 };
 
 }  // namespace ringfort::rocks

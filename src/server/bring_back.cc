@@ -260,7 +260,11 @@ Result<std::string> AcceptOldCopies(const std::string& data_dir, bool dry_run) {
   auto dir = DataDir::OpenStopped(data_dir);
   if (!dir.ok()) return dir.status();
   proto::Identity identity = (*dir)->identity();
-  const std::string what = std::to_string(identity.seen_size()) + " starts of other nodes";
+  std::string what = std::to_string(identity.seen_size()) + " starts of other nodes";
+  if ((*dir)->is_old_copy()) {
+    what += ", and that node " + std::to_string(identity.lineage().refused_by()) +
+            " has refused this directory as an old copy,";
+  }
   // The terms of a log that comes later would not have leapt.
   if (Status status = CheckNotBringingBack(**dir); !status.ok()) return status;
   if (!(*dir)->quarantining()) {

@@ -82,8 +82,8 @@ DEFINE_uint64(bring_back, 0,
               "where that helps. Needs --data_dir alone");
 DEFINE_bool(
     accept_old_copies, false,
-    "instead of a start: forgets which starts of the other nodes this one has seen, so that "
-    "it takes nodes whose directories were put back from copies. Only where all nodes were: "
+    "instead of a start: forgets which starts of others this node has seen, and who refused it, "
+    "so that directories are taken that were put back from copies. Only where all were: "
     "what was acknowledged since may be lost. Needs --data_dir alone");
 DEFINE_bool(
     recover_cluster_from_this_copy, false,

@@ -176,7 +176,7 @@ TEST_F(FullOfEntries, TakesPutsAgainOnceTheyAreDeleted) {
 
 TEST_F(FullOfEntries, TakesPutsAgainOnceTheyHaveEnded) {
   PutOptions options;
-  options.ttl = seconds(8);
+  options.ttl = seconds(15);
   FillWith(options);
   ExpectRoomSoon();
 }
@@ -184,9 +184,14 @@ TEST_F(FullOfEntries, TakesPutsAgainOnceTheyHaveEnded) {
 // Its merge would write more than is left above half of the reserve, and then wait for ever.
 TEST_F(FullOfEntries, IsNotFilledByAMergeThatHasNoRoom) {
   FillWith({}, /*shard_keys=*/1);
-  ASSERT_TRUE(client_->DeleteRange(KeyOf(0), {.begin = "large-1", .end = "large-2"}).ok());
   const auto worsens = [&] { return client_->NodeStatus(1)->disk_room == DiskRoom::kExhausted; };
-  EXPECT_FALSE(Eventually(seconds(5), worsens)) << cluster_->Output(1);
+  // Each is seen by itself. Were each flushed, RocksDB would begin that merge.
+  for (int step = 10; step < 17; ++step) {
+    const ScanRange some{.begin = "large-" + std::to_string(step),
+                         .end = "large-" + std::to_string(step + 1)};
+    ASSERT_TRUE(client_->DeleteRange(KeyOf(0), some).ok());
+    ASSERT_FALSE(Eventually(milliseconds(2200), worsens)) << cluster_->Output(1);
+  }
   ASSERT_TRUE(client_->DeleteRange(KeyOf(0), {}).ok());
   ExpectRoomSoon();
 }
