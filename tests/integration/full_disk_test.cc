@@ -149,18 +149,24 @@ class FullOfEntries : public FullDisk {
     // What the log may still give back is too little to end it.
     ASSERT_TRUE(
         Eventually(seconds(30), [&] { return client_->NodeStatus(1)->log_bytes <= 4U << 20; }));
+    // RocksDB may have begun a merge at the start, which looks for no room.
+    ASSERT_TRUE(Eventually(seconds(30), [this] {
+      const std::uintmax_t before = TableBytes();
+      return !Eventually(seconds(1), [&] { return TableBytes() != before; });
+    }));
     Fill(1, kFullMiB, DiskRoom::kFull);
   }
+  std::uintmax_t TableBytes() {
+    std::uintmax_t bytes = 0;
+    for (const auto& file : std::filesystem::directory_iterator(cluster_->data_dir(1) / "data")) {
+      std::error_code gone;
+      const std::uintmax_t size = file.file_size(gone);
+      if (!gone && file.path().extension() == ".sst") bytes += size;
+    }
+    return bytes;
+  }
   void ExpectRoomSoon() {
-    const auto is_emptied = [this] {
-      std::uintmax_t bytes = 0;
-      for (const auto& file : std::filesystem::directory_iterator(cluster_->data_dir(1) / "data")) {
-        std::error_code gone;
-        const std::uintmax_t size = file.file_size(gone);
-        if (!gone) bytes += size;
-      }
-      return bytes < 28'000'000;
-    };
+    const auto is_emptied = [this] { return TableBytes() < 28'000'000; };
     EXPECT_TRUE(Eventually(seconds(60), is_emptied)) << cluster_->Output(1);
     EXPECT_TRUE(Eventually(seconds(30), [&] { return AllPutsWork(); })) << cluster_->Output(1);
   }
