@@ -1,6 +1,5 @@
 // A replica's data leave the store as files, and come into it as files.
 #include <algorithm>
-#include <filesystem>
 #include <system_error>
 #include <utility>
 

@@ -95,19 +95,14 @@ Status JoinAndRemove(Arena& arena) {
   const bool joined = Await(arena, [&] { return StateOf(arena, node) == NodeState::kActive; });
   if (!joined) return NoEffect("it has not joined");
   arena.Hold(seconds(1), seconds(10));
-  const auto is_removed = [&] {
-    const std::optional<NodeState> state = StateOf(arena, node);
-    if (state == NodeState::kActive) {
-      arena.client()
-          .ChangeNode({.kind = NodeChange::Kind::kRemove, .node = node}, {.timeout = seconds(5)})
-          .status()
-          .IgnoreError();
-    }
-    return state == NodeState::kRemoved;
-  };
   // For as long as the run lasts: a node that was removed later would refuse to start again.
-  while (!is_removed()) {
-    if (!arena.Hold(milliseconds(200), milliseconds(400))) return Status::Ok();
+  const NodeChange removal{.kind = NodeChange::Kind::kRemove, .node = node};
+  bool ordered = false;
+  while (StateOf(arena, node) != NodeState::kRemoved) {
+    ordered = ordered || arena.client().ChangeNode(removal, {.timeout = seconds(5)}).ok();
+    if (!arena.Hold(milliseconds(200), milliseconds(400))) {
+      return ordered ? Status::Ok() : NoEffect("its removal was refused");
+    }
   }
   arena.nodes().Kill(node);
   std::error_code error;

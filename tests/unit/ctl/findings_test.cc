@@ -169,6 +169,17 @@ TEST(Findings, QuarantinedStoresAreKeptWhileAShardHasNoPrimary) {
   EXPECT_THAT(advice(), HasSubstr("keep them"));
 }
 
+TEST(Findings, AdviceOnADiskIsWhatCanHelp) {
+  Sample sample;
+  const auto advice = [&sample](DiskRoom room) {
+    sample.reports[1].status->disk_room = room;
+    return sample.Diagnosed().at(0).what_to_do;
+  };
+  EXPECT_EQ(advice(DiskRoom::kFull),
+            "free space on it, delete entries, or add a node: ringfortctl node add");
+  EXPECT_EQ(advice(DiskRoom::kExhausted), "free space on it, or add a node: ringfortctl node add");
+}
+
 TEST(Findings, NoneInAClusterThatIsWell) {
   EXPECT_TRUE(Sample().Diagnosed().empty());
 }

@@ -126,17 +126,19 @@ class Diagnosis {
           "the disk of " + NodeName(report.node.id) + " is " + RoomName(status.disk_room),
           cli::BytesText(status.disk_free_bytes) + " are free, and it refuses " +
               (status.disk_room == DiskRoom::kFull ? "puts" : "all writes"),
-          HowToMakeRoom());
+          HowToMakeRoom(status.disk_room));
     }
   }
 
-  /// Where each node has a copy of everything, no weight moves anything.
-  [[nodiscard]] std::string HowToMakeRoom() const {
+  /// Where each node has a copy of everything, no weight moves anything. An exhausted disk takes no
+  /// deletes.
+  [[nodiscard]] std::string HowToMakeRoom(DiskRoom room) const {
     const auto active = static_cast<std::size_t>(
         std::ranges::count(survey_.map.nodes, NodeState::kActive, &NodeView::state));
     const bool has_spare =
         !survey_.map.shards.empty() && active > survey_.map.shards.front().replicas.size();
-    return std::string("free space on it, delete entries, or ") +
+    return std::string("free space on it, ") +
+           (room == DiskRoom::kExhausted ? "or " : "delete entries, or ") +
            (has_spare ? "give the others a higher weight than it has: ringfortctl node set-weight"
                       : "add a node: ringfortctl node add");
   }
@@ -145,7 +147,7 @@ class Diagnosis {
     Add(Severity::kWarning, "the disk of " + NodeName(node) + " is nearly full",
         cli::BytesText(status.disk_free_bytes) + " are free, and with less than " +
             cli::BytesText(status.disk_reserve_bytes) + " it refuses puts",
-        HowToMakeRoom());
+        HowToMakeRoom(status.disk_room));
   }
 
   void Down(const survey::NodeReport& report) {
