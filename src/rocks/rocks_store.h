@@ -107,6 +107,9 @@ class RocksStore : public storage::ShardStore {
   explicit RocksStore(Options options);
 
   [[nodiscard]] Status CheckRoom() const;
+  /// All column families of the directory.
+  [[nodiscard]] Result<std::vector<rocksdb::ColumnFamilyDescriptor>> Describe(bool exists) const;
+  void RemoveUnnamedTables() const;
   Status OpenFiles(bool exists);
   Status CheckFormat();
   Status CheckIncarnation();

@@ -2,6 +2,7 @@
 #include <chrono>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -83,6 +84,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(Options options) {
   std::unique_ptr<RocksStore> store(new RocksStore(std::move(options)));
   // First: what snapshots have left may be what fills the disk. A full disk explains a failure.
   const Status cleaned = store->temporary_.Clean();
+  if (exists && !store->CheckRoom().ok()) store->RemoveUnnamedTables();
   if (Status room = store->CheckRoom(); !room.ok()) return room;
   if (!cleaned.ok()) return cleaned;
   if (Status opened = store->OpenFiles(exists); !opened.ok()) return opened;
@@ -121,6 +123,56 @@ Result<std::vector<storage::ShardStore::Name>> RocksStore::ListIn(const std::str
   return names;
 }
 
+Result<std::vector<rocksdb::ColumnFamilyDescriptor>> RocksStore::Describe(bool exists) const {
+  std::vector<std::string> names = {rocksdb::kDefaultColumnFamilyName};
+  if (exists) {
+    const rocksdb::Status listed =
+        rocksdb::DB::ListColumnFamilies(budgets_.db, options_.dir, &names);
+    if (!listed.ok()) return OpenStatus(listed, "list the shards in " + options_.dir);
+  }
+  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  descriptors.reserve(names.size());
+  for (const std::string& name : names) {
+    const std::optional<Name> replica = ParseFamilyName(name);
+    if (name != rocksdb::kDefaultColumnFamilyName && !replica) {
+      return Status{Code::kCorruption,
+                    options_.dir + " holds a column family " + name +
+                        ", which Ringfort did not make (choose another directory)"};
+    }
+    descriptors.emplace_back(name,
+                             replica ? budgets_.OptionsOf(replica->shard) : budgets_.column_family);
+    if (!marks_->Of(name).ok()) descriptors.back().options.disable_auto_compactions = true;
+  }
+  return descriptors;
+}
+
+// What a compaction had written when the node ended. RocksDB removes it too, but only after it has
+// written a new manifest. Where anything fails, nothing is removed, and the disk stays full.
+void RocksStore::RemoveUnnamedTables() const {
+  const auto descriptors = Describe(/*exists=*/true);
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::DB* opened = nullptr;
+  if (!descriptors.ok() ||
+      !rocksdb::DB::OpenForReadOnly(budgets_.db, options_.dir, *descriptors, &handles, &opened)
+           .ok()) {
+    return;
+  }
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db->GetLiveFilesMetaData(&tables);
+  for (rocksdb::ColumnFamilyHandle* handle : handles) {
+    db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
+  }
+  std::set<std::filesystem::path> named;
+  for (const auto& table : tables) named.insert(std::filesystem::path(table.name).filename());
+  std::error_code ignored;
+  for (const auto& file : std::filesystem::directory_iterator(options_.dir, ignored)) {
+    if (file.path().extension() == ".sst" && !named.contains(file.path().filename())) {
+      std::filesystem::remove(file, ignored);
+    }
+  }
+}
+
 Status RocksStore::OpenFiles(bool exists) {
   rocksdb::DBOptions db_options = budgets_.db;
   db_options.create_if_missing = !exists;
@@ -132,37 +184,21 @@ Status RocksStore::OpenFiles(bool exists) {
     db_options.listeners.push_back(std::make_shared<FlushListener>(options_.before_flush));
   }
 
-  std::vector<std::string> names = {rocksdb::kDefaultColumnFamilyName};
-  if (exists) {
-    const rocksdb::Status listed =
-        rocksdb::DB::ListColumnFamilies(db_options, options_.dir, &names);
-    if (!listed.ok()) return OpenStatus(listed, "list the shards in " + options_.dir);
-  }
-  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
-  descriptors.reserve(names.size());
-  for (const std::string& name : names) {
-    const std::optional<Name> replica = ParseFamilyName(name);
-    if (name != rocksdb::kDefaultColumnFamilyName && !replica) {
-      return {Code::kCorruption, options_.dir + " holds a column family " + name +
-                                     ", which Ringfort did not make (choose another directory)"};
-    }
-    descriptors.emplace_back(name,
-                             replica ? budgets_.OptionsOf(replica->shard) : budgets_.column_family);
-    if (!marks_->Of(name).ok()) descriptors.back().options.disable_auto_compactions = true;
-  }
-
+  const auto descriptors = Describe(exists);
+  if (!descriptors.ok()) return descriptors.status();
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   const rocksdb::Status opened =
-      rocksdb::DB::Open(db_options, options_.dir, descriptors, &handles, &db);
+      rocksdb::DB::Open(db_options, options_.dir, *descriptors, &handles, &db);
   if (!opened.ok()) return OpenStatus(opened, "open the shard data in " + options_.dir);
   db_.reset(db);
   for (std::size_t i = 0; i < handles.size(); ++i) {
-    if (const std::optional<Name> name = ParseFamilyName(names[i])) {
+    const std::string& family_name = (*descriptors)[i].name;
+    if (const std::optional<Name> name = ParseFamilyName(family_name)) {
       Family& family = families_[*name];
       family.handle = handles[i];
       budgets_.filters->Add(db, handles[i]);
-      family.damage = marks_->Of(names[i]);
+      family.damage = marks_->Of(family_name);
     } else {
       default_family_ = handles[i];
     }

@@ -197,7 +197,10 @@ Result<File> SegmentPool::Fill(const std::string& spare, std::uint64_t bytes,
     const std::lock_guard lock(mutex_);
     if (stopping_) return Status(Code::kCancelled, "the log is being closed");
   }
-  if (Status status = directory_->Rename(filling, spare); !status.ok()) return status;
+  if (Status status = directory_->Rename(filling, spare); !status.ok()) {
+    directory_->Remove(filling).IgnoreError();  // Else the next try would find no room.
+    return status;
+  }
   if (Status status = directory_->Sync(); !status.ok()) {
     directory_->Remove(spare).IgnoreError();  // Else each try would leave one.
     return status;

@@ -213,6 +213,20 @@ TEST_F(FullDisk, OfWhatTheNodeItselfHasLeftDoesNotKeepItFromStarting) {
   EXPECT_TRUE(Eventually(seconds(30), [&] { return AllPutsWork(); })) << cluster_->Output(1);
 }
 
+// A compaction waited for room when the node ended. No operator can tell its tables from the
+// others.
+TEST_F(FullDisk, OfTablesThatNoManifestNamesDoesNotKeepItFromStarting) {
+  StartCluster(1, 1);
+  ASSERT_EQ(cluster_->Stop(1), 0);
+  const auto data = cluster_->data_dir(1) / "data";
+  FillUp(data);
+  std::filesystem::rename(data / "ballast", data / "999999.sst");
+  cluster_->Start(1);
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return client_->Put("other", "v").ok(); }))
+      << cluster_->Output(1);
+  ExpectReads();
+}
+
 TEST_F(FullDisk, WithoutInodes) {
   StartCluster(1, 1);
   const auto limit_inodes = [&](std::uint64_t free, DiskRoom room) {
