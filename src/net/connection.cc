@@ -382,8 +382,9 @@ void Connection::LetGo() {
   frames_.Release();
   {
     const std::lock_guard lock(mutex_);
-    outbox_.LeaveBudget();
+    outbox_.Release();  // A request that is not answered yet holds this object.
   }
+  chunks_.clear();
   // The last step: the group, and then the loop, may go once it is taken.
   group_->Remove(this);
 }

@@ -52,6 +52,13 @@ void Outbox::MarkWritten() {
   memory_.Cover(waiting_bytes());
 }
 
+void Outbox::Release() {
+  waiting_.clear();
+  open_ = false;
+  spare_.shrink_to_fit();
+  LeaveBudget();
+}
+
 Sent Outbox::AppendFrame(wire::FrameType type, std::uint64_t request_id,
                          const google::protobuf::MessageLite& message) {
   std::string* chunk = OpenChunk();

@@ -57,6 +57,8 @@ class Outbox {
   bool Take(std::vector<Chunk>* chunks);
   /// All that was taken is written: it waits no more.
   void MarkWritten();
+  /// Nothing more will be written: frees what waits. It still counts as not taken.
+  void Release();
   /// What waits takes of nobody's budget from now on.
   void LeaveBudget() { memory_.Leave(); }
 
