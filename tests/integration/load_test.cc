@@ -48,5 +48,28 @@ TEST(Load, AnInterruptEndsItWithTheFiguresOfAllIntervals) {
   EXPECT_GE(result.seconds, 0.6);
 }
 
+TEST(Load, AScanThatMissesAKeyIsWrong) {
+  LocalCluster cluster(1, 4);
+  cluster.StartAll();
+  Client client = cluster.Connect();
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster.Serves(client); }));
+  bench::LoadOptions options;
+  options.workload = bench::YcsbWorkload("e");
+  options.grouped = options.keys_are_there = true;
+  options.outstanding = 1;
+  options.keys = 50;
+  options.value_bytes = 10;
+  options.duration = milliseconds(300);
+  ASSERT_TRUE(bench::LoadKeys(client, options, [](auto...) {}).ok());
+  const auto run = [&] {
+    auto clients = bench::ConnectClients({.seeds = {cluster.address(1)}}, options);
+    return bench::RunLoad(std::move(clients).value(), options, [](const bench::LoadResult&) {});
+  };
+  EXPECT_EQ(run().wrong, 0U);
+  ASSERT_TRUE(client.Delete(Key("ycsb/0", "49")).ok());
+  const bench::LoadResult result = run();
+  EXPECT_GT(result.wrong, result.checked / 4) << "not only those that begin at that key";
+}
+
 }  // namespace
 }  // namespace ringfort::integration

@@ -62,13 +62,20 @@ std::optional<bool> IsRight(const Found& found, std::uint64_t key, const LoadOpt
 }
 std::optional<bool> IsRight(const ScanPage& page, std::uint64_t key, const LoadOptions& options) {
   if (page.entries.empty() || !IsValueOf(key, page.entries.front().value, options)) return false;
-  // Keys that are being inserted may be missing in between.
-  return std::ranges::all_of(page.entries, [&](const ScanEntry& entry) {
+  const std::uint64_t first = key - key % kKeysOfAShardKey;
+  // Only keys that the run inserts may be missing.
+  const std::uint64_t due_end =
+      options.keys_are_there ? std::min(options.keys, first + kKeysOfAShardKey) : 0;
+  std::uint64_t next = key;
+  for (const ScanEntry& entry : page.entries) {
     std::uint64_t place = 0;
     const std::string& digits = entry.key.sort_key;
     std::from_chars(digits.data(), digits.data() + digits.size(), place);
-    return IsValueOf(key - key % kKeysOfAShardKey + place, entry.value, options);
-  });
+    if (!IsValueOf(first + place, entry.value, options)) return false;
+    if (next < due_end && first + place != next) return false;
+    next = first + place + 1;
+  }
+  return page.rest.has_value() || next >= due_end;
 }
 std::optional<bool> IsRight(Version /*written*/, std::uint64_t /*key*/,
                             const LoadOptions& /*options*/) {
