@@ -92,6 +92,7 @@ void Engine::OnSuccess(Call* call, Result<proto::Response>&& answer) {
       nodes_.Misled(node, call->last_error);
       return Ask(call);
     }
+    maps_in_vain_ = routing_.map().version == before ? maps_in_vain_ + 1 : 0;
     if (routing_.map().version != before) OnNewMap();
   }
   if (call->target == Call::Target::kPrimary) FoundPrimary(ShardId(call->request.shard()), node);

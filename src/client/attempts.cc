@@ -117,6 +117,11 @@ void Engine::FillCandidates(Call* call) {
   }
   std::stable_sort(call->candidates.begin(), call->candidates.end(),
                    [](const Node* a, const Node* b) { return a->trust < b->trust; });
+  // A node that is gone from the cluster, and does not know, gives its old map for ever.
+  if (call->target == Call::Target::kAnyNode && maps_in_vain_ >= kMapsInVainMax) {
+    maps_in_vain_ = 0;
+    call->hint = seeds_[random_.Below(seeds_.size())];
+  }
   if (call->target == Call::Target::kMetaPrimary) call->hint = meta_primary_;
 }
 

@@ -184,6 +184,9 @@ class Engine : private Sessions::Host {
   /// Whose waiting calls are being sent: they pass those behind them.
   const Node* serving_ = nullptr;
   bool refreshing_ = false;
+  /// How many maps in a row were no newer than the one here. After so many a seed is asked first.
+  int maps_in_vain_ = 0;
+  static constexpr int kMapsInVainMax = 8;
   MonotonicTime refresh_after_ = kNever;
   bool shut_down_ = false;
   Sessions sessions_;

@@ -423,6 +423,36 @@ TEST_F(EngineTest, SeedsTellWhereNodesAreThatHaveAllMoved) {
   EXPECT_EQ((*handle->value)->node, 2u);
 }
 
+// The client's nodes were replaced by node 1. Node 3 was down then, and is back with its old map.
+TEST_F(EngineTest, ANodeThatOnlyHasTheOldMapDoesNotHideTheSeeds) {
+  cluster_.answer = [](std::uint32_t node,
+                       const proto::Request& request) -> std::optional<proto::Response> {
+    if (!request.has_get_map()) return std::nullopt;
+    proto::Response response;
+    proto::ClusterMap* map = response.mutable_map();
+    map->set_version(node == 3 ? 2 : 3);
+    map->set_cluster_name("fake");
+    map->set_cluster_id(std::string(16, 'c'));
+    map->set_replicas(1);
+    proto::MapNode* only = map->add_nodes();
+    only->set_id(node);
+    only->set_address(FakeCluster::Address(node));
+    only->set_zone("z");
+    only->set_weight(1);
+    for (std::uint32_t i = 0; i < FakeCluster::kShards; ++i) map->add_shards()->add_replicas(node);
+    map->mutable_meta()->add_replicas(node);
+    return response;
+  };
+  for (const std::uint32_t node : {1U, 2U}) cluster_.Kill(node);
+  auto map = std::make_shared<Awaited<Result<ClusterView>>>();
+  frontend_->Map({}, Into(map));
+  ASSERT_EQ(Wait(map)->version, 2U);
+  cluster_.Restart(1);
+  cluster_.gives_hints = false;
+  const auto put = Wait(Put(KeyIn(0), "v", {.timeout = 60s}));
+  EXPECT_TRUE(put.ok()) << put.status().ToString();
+}
+
 class FindClusterTest : public testing::Test {
  protected:
   Status Find(const std::vector<std::string>& seeds, Duration timeout) {
