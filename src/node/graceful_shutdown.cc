@@ -125,13 +125,18 @@ void GracefulShutdown::HandOverAll(std::function<void(std::size_t unsettled)> th
   SumOverLoops(
       services_.control, services_.loops,
       [liveness = services_.liveness, stayers = stayers_](ShardLoop& loop) {
+        const auto stays = [&](NodeId node) { return !liveness->IsShuttingDown(node); };
+        const auto stays_and_is_heard = [&](NodeId node) {
+          return stays(node) && loop.IsHeard(node);
+        };
         std::size_t unsettled = 0;
         loop.ForEach([&](replica::Replica& replica) {
           unsettled += replica.AwaitsElection(stayers, loop.Now());
           if (replica.raft().role() != raft::Role::kPrimary && !replica.AwaitsSuccessor()) return;
           ++unsettled;
-          replica.HandOver([&](NodeId node) { return !liveness->IsShuttingDown(node); },
-                           loop.Now());
+          // One that is frozen has all entries of an idle shard, too.
+          if (!replica.HandOver(stays_and_is_heard, loop.Now()))
+            replica.HandOver(stays, loop.Now());
         });
         return unsettled;
       },

@@ -245,6 +245,15 @@ TEST_F(GracefulShutdownTest, HandsItsRoleOverToWhoStays) {
   EXPECT_EQ(ended_, 0) << "it still leads";
 }
 
+// On an idle shard a frozen follower has all entries, too. Writes would wait until it is given up.
+TEST_F(GracefulShutdownTest, HandsItsRoleOverToWhoIsHeard) {
+  world_.Lead();
+  world_.Ack(3, loop_.Now(), LoneLoop::List(world_.raft().term()));
+  Leave();
+  loop_.RunTasks();
+  EXPECT_EQ(world_.raft().transferring_to(), LoneLoop::MemberOn(3));
+}
+
 // The run: B hands its role over to C while A is catching up. C answered "nobody needs you" before
 // it led; B goes, and the shard is without a majority.
 TEST_F(GracefulShutdownTest, WhatASuccessorSaidBeforeItLedDoesNotCount) {
