@@ -146,9 +146,12 @@ void Liveness::DoubtLink(Peer* peer) {
 }
 
 void Liveness::SetLeads(ShardId shard, std::optional<Term> term, std::vector<NodeId> peers) {
+  std::ranges::sort(peers);
   services_.control->Post([this, shard, term, peers = std::move(peers)] {
     if (term) {
-      leads_[shard] = Led{*term, peers};
+      // Most changes of members change no list, and the answer to a heartbeat may name thousands.
+      const Led led{*term, peers};
+      if (std::exchange(leads_[shard], led) == led) return;
     } else {
       leads_.erase(shard);
     }

@@ -184,7 +184,10 @@ class Liveness {
   std::vector<std::unique_ptr<const PeerTable>> tables_;
   struct Led {
     Term term;
+    /// Sorted.
     std::vector<NodeId> peers;
+
+    bool operator==(const Led&) const = default;
   };
   std::map<ShardId, Led> leads_;
   bool lists_stale_ = false;

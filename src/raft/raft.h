@@ -141,8 +141,9 @@ class Raft {
   /// OnSnapshotInstalled.
   void OnDamaged(bool wants_snapshot);
   /// The member's node, being `incarnation`, says that it has no such replica: none, or one with a
-  /// lower id, which the member is to replace. It gets another, as a learner.
-  void OnAbsent(ReplicaId member, Incarnation incarnation);
+  /// lower id, which the member is to replace. It gets another, as a learner. False: that
+  /// changes nothing.
+  bool OnAbsent(ReplicaId member, Incarnation incarnation);
   /// A node heartbeat of the primary's node listed this shard in `term`.
   void OnHeartbeat(MonotonicTime now, ReplicaId primary, Term term);
   /// The primary's process is gone, or its node no longer lists this shard [liveness.unlisted]:

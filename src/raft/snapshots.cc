@@ -75,15 +75,16 @@ std::optional<LogIndex> Raft::kept_for_snapshots(MonotonicTime now) const {
   return kept;
 }
 
-void Raft::OnAbsent(ReplicaId member, Incarnation incarnation) {
+bool Raft::OnAbsent(ReplicaId member, Incarnation incarnation) {
   Progress* progress = FindProgress(member);
-  if (progress == nullptr) return;
+  if (progress == nullptr) return false;
   // Absent is also what is still to be made: but a directory that came in place of the member's
   // will never have that replica.
   const bool is_being_made =
       progress->state == Progress::State::kSnapshot && progress->snapshot.creates;
-  if (is_being_made && incarnation == IncarnationOf(member)) return;
+  if (is_being_made && incarnation == IncarnationOf(member)) return false;
   progress->absent_as = incarnation;
+  return true;
 }
 
 bool Raft::OnSnapshotOffered(MonotonicTime now, ReplicaId from, Term term) {

@@ -169,7 +169,7 @@ void Replica::OnReportedNotFollowing(const env::PeerIdentity& from, Term term, R
   // (What was said before it was made may come after the news that it was.)
   const ReplicaId member = ReplicaOn(from.node);
   if (hosted < member || (member != ReplicaId() && ReplicaOf(from) != member)) {
-    if (sent_at > made_follower_at_) raft_.OnAbsent(member, from.incarnation);
+    if (sent_at > made_follower_at_ && !raft_.OnAbsent(member, from.incarnation)) return;
   } else if (hosted == member) {
     raft_.OnReportedNotFollowing(now, member, term);
   }

@@ -140,6 +140,16 @@ TEST_F(LivenessTest, NamesWhatItDoesNotFollowInExactlyThatTerm) {
   EXPECT_THAT(Named(ack), ElementsAre(Pair(1, 4), Pair(2, 6), Pair(3, 5), Pair(5, 0), Pair(99, 0)));
 }
 
+// A node that is refilled names thousands of shards in each answer.
+TEST_F(LivenessTest, AChangeOfMembersOnTheSameNodesSendsNoHeartbeat) {
+  liveness_->SetLeads(ShardId(0), Term(4), {NodeId(2), NodeId(3)});
+  loop_.RunTasks();
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeat), SizeIs(2));
+  liveness_->SetLeads(ShardId(0), Term(4), {NodeId(3), NodeId(2)});
+  loop_.RunTasks();
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeat), SizeIs(0));
+}
+
 TEST_F(LivenessTest, TheListIsRememberedByItsVersion) {
   cells_[0].Publish(Term(4), NodeId(2));
   EXPECT_THAT(Named(Answer(Beat(1, 7, Leads{{0, 4}, {1, 4}}))), ElementsAre(Pair(1, 0)));
