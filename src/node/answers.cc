@@ -96,9 +96,10 @@ Part BusiestOf(ShardLoop& loop, std::size_t count) {
 
 }  // namespace
 
-proto::Response Node::AnswerMap() const {
+proto::Response Node::AnswerMap(const proto::GetMap& asked) const {
   proto::Response response;
   proto::ClusterMap* answer = response.mutable_map();
+  if (asked.ping()) return response;
   wire::EncodeMap(*map(), answer);
   // Clients have no use for who was here once.
   auto* nodes = answer->mutable_nodes();

@@ -170,7 +170,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   void Submit(ShardLoop* loop, replica::Request request, MonotonicTime now);
 
   // answers.cc: what needs no shard.
-  [[nodiscard]] proto::Response AnswerMap() const;
+  [[nodiscard]] proto::Response AnswerMap(const proto::GetMap& asked) const;
   void AnswerStatus(const proto::GetNodeStatus& asked, Reply reply);
   [[nodiscard]] proto::Response StatusWith(proto::NodeStatus replicas,
                                            const proto::GetNodeStatus& asked) const;

@@ -99,7 +99,7 @@ void Node::Handle(std::vector<Incoming> batch) {
       continue;
     }
     if (request.has_get_map()) {
-      incoming.reply(AnswerMap());
+      incoming.reply(AnswerMap(request.get_map()));
       continue;
     }
     if (request.has_meta() || request.has_recover_shard() || request.has_discard_void()) {

@@ -47,6 +47,7 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
   for (Sample& sample : LevelFive()) known.emplace(sample.name, std::move(sample));
   for (Sample& sample : AddedToLevelFive()) known.emplace(sample.name, std::move(sample));
   for (Sample& sample : AddedAgainToLevelFive()) known.emplace(sample.name, std::move(sample));
+  for (Sample& sample : AddedLastToLevelFive()) known.emplace(sample.name, std::move(sample));
   int releases = 0;
   for (const auto& release : std::filesystem::directory_iterator(kGolden)) {
     if (!std::filesystem::exists(release.path() / "formats.txt")) continue;
@@ -58,7 +59,7 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
       EXPECT_TRUE(status.ok()) << release.path() << ": " << name << ": " << status.ToString();
     }
   }
-  EXPECT_EQ(releases, 8);
+  EXPECT_EQ(releases, 9);
 }
 
 TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {
@@ -78,6 +79,8 @@ TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {
   for (const Sample& sample : AddedAgainToLevelFive()) {
     EXPECT_EQ(sample.bytes, again.at(sample.name));
   }
+  const std::map<std::string, std::string> last = Read(kGolden / "0.6.3" / "formats.txt");
+  for (const Sample& sample : AddedLastToLevelFive()) EXPECT_EQ(sample.bytes, last.at(sample.name));
 }
 
 // Until the level is raised, nodes of the first release read what this one writes.

@@ -6,7 +6,7 @@
 #include "tests/golden/samples.h"
 
 int main() {
-  for (const ringfort::golden::Sample& sample : ringfort::golden::AddedAgainToLevelFive()) {
+  for (const ringfort::golden::Sample& sample : ringfort::golden::AddedLastToLevelFive()) {
     std::printf("%s ", sample.name.c_str());
     for (const char byte : sample.bytes) std::printf("%02x", static_cast<unsigned char>(byte));
     std::printf("\n");

@@ -964,6 +964,14 @@ std::vector<Sample> AddedAgainToLevelFive() {
   return samples;
 }
 
+std::vector<Sample> AddedLastToLevelFive() {
+  std::vector<Sample> samples;
+  proto::Request request;
+  request.mutable_get_map()->set_ping(true);
+  Add(&samples, "request/get_map/ping", request);
+  return samples;
+}
+
 std::vector<Sample> LevelOne() {
   std::vector<Sample> samples;
   raft::Members members = RawMembers();

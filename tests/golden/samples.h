@@ -35,5 +35,7 @@ std::vector<Sample> LevelFive();
 std::vector<Sample> AddedToLevelFive();
 /// The same of release 0.6.2.
 std::vector<Sample> AddedAgainToLevelFive();
+/// The same of release 0.6.3.
+std::vector<Sample> AddedLastToLevelFive();
 
 }  // namespace ringfort::golden

@@ -157,7 +157,11 @@ proto::Response FakeCluster::Error(Code code, const std::string& message, Effect
 }
 
 proto::Response FakeCluster::Serve(std::uint32_t node, const proto::Request& request) {
-  if (request.has_get_map()) return Map();
+  if (request.has_get_map()) {
+    proto::Response response = Map();
+    if (request.get_map().ping()) response.mutable_map()->Clear();
+    return response;
+  }
   if (request.has_get_node_status()) {
     proto::Response response;
     response.mutable_node_status()->set_node(node);
