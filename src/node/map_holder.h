@@ -19,13 +19,10 @@ class MapHolder {
     const std::lock_guard lock(mutex_);
     return map_;
   }
-  /// False: an older one than what is here, or the same.
-  bool Take(ring::ClusterMap map) {
+  void Set(ring::ClusterMap map) {
     auto taken = std::make_shared<const ring::ClusterMap>(std::move(map));
     const std::lock_guard lock(mutex_);
-    if (map_ != nullptr && taken->version <= map_->version) return false;
     map_ = std::move(taken);
-    return true;
   }
 
  private:

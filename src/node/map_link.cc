@@ -19,12 +19,13 @@ constexpr Duration kMetaHeartbeatMax = std::chrono::seconds(3);
 /// For so long a link to a node that is no peer is kept.
 constexpr Duration kUnknownPeerMax = std::chrono::seconds(10);
 constexpr Duration kAskPause = std::chrono::seconds(1);
+constexpr Duration kAskForLevelPause = std::chrono::milliseconds(100);
 
 }  // namespace
 
 void MapLink::Begin(ring::ClusterMap map) {
   TakeLevel(map);
-  map_.Take(std::move(map));
+  map_.Set(std::move(map));
 }
 
 void MapLink::Start() {
@@ -80,10 +81,10 @@ void MapLink::SendToAll(const proto::PeerMessage& message) {
 
 // Questions and answers.
 
-void MapLink::AskFor(NodeId of) {
+void MapLink::Ask(NodeId of, MapVersion newer_than) {
   proto::PeerMessage message;
   proto::MapQuestion* question = message.mutable_map_question();
-  question->set_newer_than(map_.Get()->version.value());
+  question->set_newer_than(newer_than.value());
   question->set_address(OwnAddress());
   for (const env::PeerAddress& moved : peers_->moved().Missing(*map_.Get())) {
     if (moved.node == of || !peers_->HasConnected(moved.node)) continue;
@@ -129,17 +130,24 @@ void MapLink::SendTo(NodeId to) {
   services_->transport->Send(to, env::Lane::kLiveness, answer.SerializeAsString());
 }
 
-void MapLink::TellIfRemoved(NodeId node) {
+void MapLink::TellIfRemoved(NodeId node, const std::string& address) {
   const MapHolder::Map map = map_.Get();
   const ring::NodeInfo* info = map->FindNode(node);
   if (info == nullptr || info->state != ring::NodeState::kRemoved) return;
-  if (!peers_->IsIntroduced(node)) LinkUnknown(node, info->address);
+  if (!peers_->IsIntroduced(node)) {
+    LinkUnknown(node, ring::WhyNotDialed(address) ? info->address : address);
+  }
   SendTo(node);
 }
 
 bool MapLink::IsAhead(const env::PeerIdentity& from, FeatureLevel level) {
   if (level <= level_.load()) return false;
-  AskFor(from.node);
+  // Thousands of shards may say so at once, and each answer is a whole map.
+  MonotonicTime& asked_at = asked_for_level_at_.try_emplace(from.node, kNever).first->second;
+  if (asked_at == kNever || Now() - asked_at >= kAskForLevelPause) {
+    asked_at = Now();
+    Ask(from.node, map_.Get()->version - 1);  // Its map may differ in nothing but the level.
+  }
   return true;
 }
 
@@ -259,11 +267,14 @@ void MapLink::OnTooNew(const ring::ClusterMap& map, NodeId said_by) {
                                        map.feature_release));
 }
 
-void MapLink::Take(const ring::ClusterMap& map, NodeId said_by) {
+void MapLink::Take(const ring::ClusterMap& heard, NodeId said_by) {
   const MapHolder::Map before = map_.Get();
-  if (map.cluster_id != before->cluster_id) return;
-  if (map.feature_level > options_->knows) return OnTooNew(map, said_by);
-  if (!map_.Take(map)) return;
+  if (heard.cluster_id != before->cluster_id) return;
+  if (heard.feature_level > options_->knows) return OnTooNew(heard, said_by);
+  if (heard.version <= before->version && heard.feature_level <= before->feature_level) return;
+  // A meta group that was begun anew may not know of the last raise [release.level-stays].
+  const ring::ClusterMap map = ring::Newest(*before, heard);
+  map_.Set(map);
   EndIfReplaced(map);
   peers_->moved().OnMap(*before, map);
   if (map.feature_level > level_.load()) {

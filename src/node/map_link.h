@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -78,13 +79,13 @@ class MapLink {
   void SendToAll(const proto::PeerMessage& message);
 
   /// `said_by`: who has sent it, this node itself where the meta group's replica is here.
-  void Take(const ring::ClusterMap& map, NodeId said_by);
-  void AskFor(NodeId of);
+  void Take(const ring::ClusterMap& heard, NodeId said_by);
+  void AskFor(NodeId of) { Ask(of, map_.Get()->version); }
   /// Now and then at most.
   void AskAll();
   void SendTo(NodeId to);
-  /// If the map says that this node is removed: sends it the map.
-  void TellIfRemoved(NodeId node);
+  /// If the map says that this node is removed: sends it the map, at `address` if it has said one.
+  void TellIfRemoved(NodeId node, const std::string& address = "");
   /// The message holds what this node's own map does not speak of yet: it does not count before
   /// that is stored. It is asked for; the message comes again.
   bool IsAhead(const env::PeerIdentity& from, FeatureLevel level);
@@ -106,6 +107,7 @@ class MapLink {
   [[nodiscard]] MonotonicTime Now() const { return services_->loops.front()->Now(); }
   [[nodiscard]] std::string OwnAddress() const;
   [[nodiscard]] bool HasMoved() const;
+  void Ask(NodeId of, MapVersion newer_than);
   void TellPlace(NodeId to);
   /// A peer has said where another is.
   void NoteMoved(const proto::MovedNode& moved);
@@ -136,6 +138,7 @@ class MapLink {
   /// Of the map's nodes, who is asked next for a newer one.
   std::size_t ask_next_ = 0;
   MonotonicTime asked_all_at_ = kNever;
+  std::map<NodeId, MonotonicTime> asked_for_level_at_;
   /// Who has sent a map of a level that this node does not know.
   std::set<NodeId> too_new_by_;
   /// Whose new address is being dialed: one descriptor for each node, however often it asks. It

@@ -140,6 +140,9 @@ void Node::OnMessage(const env::PeerIdentity& from, env::Lane lane, std::string_
   if (!peers_.HasMet(from)) {
     // Perhaps it has moved: who answers there will say who it is.
     if (message.has_map_question()) map_.NotePlace(from, message.map_question().address());
+    // If it moved while this node was down, it has nothing to ask. But one peer leads the meta
+    // group.
+    if (message.has_meta_heartbeat()) map_.NotePlace(from, message.meta_heartbeat().address());
     return;
   }
   if (!CountsNow(from, lane, bytes)) return;
@@ -174,7 +177,7 @@ void Node::OnUnknownPeer(const env::PeerIdentity& from, const proto::PeerMessage
     // In this order: who has joined again is where it says, not where it was.
     map_.AskUnknown(from.node, MapVersion(message.map_question().newer_than()),
                     message.map_question().address());
-    map_.TellIfRemoved(from.node);
+    map_.TellIfRemoved(from.node, message.map_question().address());
   }
 }
 

@@ -71,6 +71,14 @@ const NodeInfo* ClusterMap::FindNode(NodeId id) const {
   return found == nodes.end() || found->id != id ? nullptr : &*found;
 }
 
+ClusterMap Newest(const ClusterMap& known, const ClusterMap& other) {
+  ClusterMap newest = other.version > known.version ? other : known;
+  const ClusterMap& highest = other.feature_level > known.feature_level ? other : known;
+  newest.feature_level = highest.feature_level;
+  newest.feature_release = highest.feature_release;
+  return newest;
+}
+
 Status CheckMap(const ClusterMap& map) {
   if (map.version < kFirstMapVersion) return Broken("version 0");
   if (!std::has_single_bit(map.placement.size()) || map.placement.size() > kShardsMax) {

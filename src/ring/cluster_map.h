@@ -86,6 +86,10 @@ struct ClusterMap {
   bool operator==(const ClusterMap&) const = default;
 };
 
+/// Of two maps of one cluster the one of the higher version, `known` where they are equal; with the
+/// higher feature level of the two [release.level-stays].
+ClusterMap Newest(const ClusterMap& known, const ClusterMap& other);
+
 /// Whether a map that came from a disk or a peer is what the comments above say. The lookups rely
 /// on it. Corruption, with the first thing that is wrong, where it is not.
 Status CheckMap(const ClusterMap& map);

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "tests/integration/local_cluster.h"
@@ -105,6 +106,27 @@ TEST_F(AddressesTest, ANodeThatMovesAloneIsFound) {
   EXPECT_TRUE(Eventually(seconds(20), [&] {
     return MapIsRight(client, kConfigured) && cluster_.CaughtUp(client);
   })) << cluster_.Output(2);
+}
+
+// Its map has nobody where he is, and the others' map is right: they have nothing to tell.
+TEST_F(AddressesTest, ANodeThatWasDownWhileAllOthersMovedFindsThem) {
+  cluster_.StartAll();
+  Client before = cluster_.Connect();
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(before); }));
+  StopAll(kConfigured);
+  std::vector<std::string> moved = {cluster_.address(1)};
+  while (moved.size() < kConfigured) {
+    const std::string address = cluster_.NewAddress();
+    if (std::ranges::find(moved, address) == moved.end()) moved.push_back(address);
+  }
+  cluster_.Move(moved);
+  for (const std::uint32_t node : {2U, 3U}) cluster_.Start(node);
+  Client client = cluster_.Connect();
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return MapIsRight(client, kConfigured); }));
+  std::this_thread::sleep_for(seconds(2));  // Until both have that map.
+  cluster_.Start(1);
+  EXPECT_TRUE(Eventually(seconds(20), [&] { return cluster_.CaughtUp(client); }))
+      << cluster_.Output(1);
 }
 
 TEST_F(AddressesTest, OfTwoThatJoinWithOneIdOneIsRefused) {

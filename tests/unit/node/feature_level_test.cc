@@ -30,6 +30,17 @@ class FeatureLevelTest : public LoneNodeTest {
     peer.knows = FeatureLevel(level);
     return peer;
   }
+  void AddAppendOfLevel1(int shard, proto::PeerMessage* batch) const {
+    proto::LogEntry* entry = FromNode2(shard, 3, batch)->mutable_append_request()->add_entries();
+    entry->set_term(3);
+    entry->set_index(1);
+    entry->set_kind(static_cast<std::uint32_t>(raft::EntryKind::kCommand));
+    proto::Command command;
+    command.set_level(1);
+    command.mutable_open_session();
+    command.set_drawn_session(77);
+    entry->set_data(command.SerializeAsString());
+  }
   std::size_t HeartbeatsTo(std::uint32_t node, Duration time) {
     process_->transport.sent.clear();
     process_->loop.Pass(time);
@@ -113,16 +124,7 @@ TEST_F(FeatureLevelTest, WhoDoesNotKnowTheLevelIsSentNothingAndNotHeard) {
 TEST_F(FeatureLevelTest, AnEntryOfTheNextLevelWaitsForTheMap) {
   Start();
   proto::PeerMessage batch;
-  proto::RaftMessage* message = FromNode2(0, 3, &batch);
-  proto::LogEntry* entry = message->mutable_append_request()->add_entries();
-  entry->set_term(3);
-  entry->set_index(1);
-  entry->set_kind(static_cast<std::uint32_t>(raft::EntryKind::kCommand));
-  proto::Command command;
-  command.set_level(1);
-  command.mutable_open_session();
-  command.set_drawn_session(77);
-  entry->set_data(command.SerializeAsString());
+  AddAppendOfLevel1(0, &batch);
   const auto accepted = [&] {
     process_->node->OnConnected(Knowing(2, 1), true);
     process_->node->OnMessage(Knowing(2, 1), env::Lane::kBulk, batch.SerializeAsString());
@@ -136,6 +138,50 @@ TEST_F(FeatureLevelTest, AnEntryOfTheNextLevelWaitsForTheMap) {
   HearMap(At(1));
   process_->loop.RunTasks();
   EXPECT_TRUE(accepted());
+}
+
+// Each answer is a whole map, on the lane of the heartbeats.
+TEST_F(FeatureLevelTest, EntriesOfManyShardsAskForTheMapOnce) {
+  peers_know_ = FeatureLevel(1);
+  Start();
+  proto::PeerMessage batch;
+  for (int shard = 0; shard < kShards; ++shard) AddAppendOfLevel1(shard, &batch);
+  for (int round = 0; round < 2; ++round) {
+    process_->transport.sent.clear();
+    Hear(batch);
+    Hear(batch);
+    EXPECT_THAT(process_->transport.Take(proto::PeerMessage::kMapQuestion), testing::SizeIs(1));
+    process_->loop.Pass(1s);
+  }
+}
+
+// [release.level-stays]: the meta group is begun anew from a copy that has missed a raise.
+TEST_F(FeatureLevelTest, ANewerMapDoesNotLowerTheLevel) {
+  peers_know_ = FeatureLevel(2);
+  Start();
+  HearMap(At(2, /*version=*/2));
+  HearMap(At(1, /*version=*/3));
+  process_->loop.Pass(3s);
+  EXPECT_EQ(identity_.stored.map().version(), 3U);
+  EXPECT_EQ(identity_.stored.map().feature_level(), 2U);
+}
+
+// The same run, at the node of that copy: its map is the newest, and it must take others' entries.
+TEST_F(FeatureLevelTest, AMapThatIsNoNewerRaisesTheLevel) {
+  peers_know_ = FeatureLevel(1);
+  Start();
+  HearMap(At(0, /*version=*/3));
+  process_->transport.sent.clear();
+  proto::PeerMessage batch;
+  AddAppendOfLevel1(0, &batch);
+  Hear(batch);
+  const auto questions = process_->transport.Take(proto::PeerMessage::kMapQuestion);
+  ASSERT_THAT(questions, testing::SizeIs(1));
+  EXPECT_LT(questions[0].message.map_question().newer_than(), 3U) << "or nobody answers";
+  HearMap(At(1, /*version=*/3));
+  process_->loop.Pass(3s);
+  EXPECT_EQ(log_->feature_level(), FeatureLevel(1));
+  EXPECT_EQ(identity_.stored.map().version(), 3U);
 }
 
 // An entry of a kind that is not known is of a newer level, or of a faulty peer: the map tells.

@@ -129,6 +129,17 @@ TEST_F(Removed, WhoIsGoneAndAsksIsToldAndNoMore) {
   EXPECT_THAT(process_->transport.peers, Not(Contains(IsNode(3)))) << "not dialed for ever";
 }
 
+// It was down when it was removed. Nobody else would tell it, and it would run for ever.
+TEST_F(Removed, WhoIsGoneIsToldWhereItIsNow) {
+  Start();
+  HearMap(Without(3));
+  process_->loop.RunTasks();
+  proto::PeerMessage question = Question(First().version);
+  question.mutable_map_question()->set_address("host-9:1");
+  HearFrom(3, question);
+  EXPECT_THAT(process_->transport.peers, Contains(Field(&env::PeerAddress::address, "host-9:1")));
+}
+
 // The run: 3 was removed, asks this node, ends, and is taken in again on the same address from a
 // fresh directory, while this node's link to tell it is still there and its map still old. That
 // link comes up once, before it is a peer.
