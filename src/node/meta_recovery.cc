@@ -59,18 +59,14 @@ std::uint64_t KnownEpoch(const proto::Identity& identity, ShardId shard, std::ui
   return epoch;
 }
 
-/// `known`: the node's newest map. A copy that lags, or is void, has an older one.
-meta::State StateAfter(const MetaRecovery& plan, const ring::ClusterMap& known) {
+meta::State StateAfter(const MetaRecovery& plan) {
   meta::State after = plan.state;
-  ring::ClusterMap& map = after.map;
+  ring::ClusterMap& map = after.map = plan.map;
   const std::uint64_t epoch = plan.beginning.base.members.epoch;
   const std::uint64_t leaps = raft::EpochCount(epoch) - raft::EpochCount(plan.copy.members.epoch);
-  map.version = std::max(map.version + leaps * kMapVersionLeap, known.version + kMapVersionLeap);
+  map.version =
+      std::max(plan.state.map.version + leaps * kMapVersionLeap, map.version + kMapVersionLeap);
   map.epochs[map.meta_shard()] = epoch;
-  if (map.feature_level < known.feature_level) {
-    map.feature_level = known.feature_level;
-    map.feature_release = known.feature_release;
-  }
   if (map.feature_level < features::kRecovery) {
     map.feature_level = features::kRecovery;
     map.feature_release = features::ReleaseOf(features::kRecovery);
@@ -136,6 +132,21 @@ Result<meta::State> StateOf(storage::ShardStore* store, storage::ShardStore::Nam
 
 }  // namespace
 
+ring::ClusterMap MapToBeginWith(const ring::ClusterMap& known, const ring::ClusterMap& of_copy,
+                                NodeId self) {
+  // Of two with one version the known one was committed.
+  ring::ClusterMap map = ring::Newest(known, of_copy);
+  for (const ring::NodeInfo& node : of_copy.nodes) {
+    const auto place = std::ranges::lower_bound(map.nodes, node.id, {}, &ring::NodeInfo::id);
+    if (place == map.nodes.end() || place->id != node.id) {
+      map.nodes.insert(place, node);
+    } else if (node.id == self && place->state == ring::NodeState::kRemoved) {
+      *place = node;
+    }
+  }
+  return map;
+}
+
 Result<MetaRecovery> PlanMetaRecovery(const StoppedNode& node) {
   const auto map = NewestMap(node.identity);
   if (!map.ok()) return map.status();
@@ -169,6 +180,7 @@ Result<MetaRecovery> PlanMetaRecovery(const StoppedNode& node) {
     return status.ok() ? state.status() : status;
   }
   plan.state = *std::move(state);
+  plan.map = MapToBeginWith(*map, plan.state.map, plan.copy.member.node);
   return plan;
 }
 
@@ -177,10 +189,8 @@ Status ForgetPlan(const MetaRecovery& plan, const StoppedNode& node) {
 }
 
 Status BeginMetaAnew(const MetaRecovery& plan, const StoppedNode& node, std::uint64_t at_unix_ms) {
-  const auto known = NewestMap(node.identity);
-  if (!known.ok()) return known.status();
   node.log->SetFeatureLevel(features::kRecovery);
-  const meta::State after = StateAfter(plan, *known);
+  const meta::State after = StateAfter(plan);
   Status status = WriteState(plan, after, at_unix_ms, node);
   if (!status.ok()) return status;
   // The old data are kept before the log names the new ones, and what follows from them comes last.

@@ -36,9 +36,17 @@ struct MetaRecovery {
   storage::ShardStore::Name to;
   /// With all of the copy's log applied.
   meta::State state;
+  /// By MapToBeginWith.
+  ring::ClusterMap map;
   /// So many of its last entries are not applied in the copy.
   std::uint64_t unconfirmed = 0;
 };
+
+/// The newer of the map that node `self` knows and that of its copy: else nodes that have joined
+/// since would be forgotten, and rights that were revoked would come back. It has all nodes of the
+/// copy's map, and `self` is not removed in it.
+ring::ClusterMap MapToBeginWith(const ring::ClusterMap& known, const ring::ClusterMap& of_copy,
+                                NodeId self);
 
 /// What the directory's copy is, and what would be begun from it. Changes nothing that counts: give
 /// the plan to one of the next two. kConditionFailed: there is no copy here, or it needs no new

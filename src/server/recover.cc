@@ -52,6 +52,10 @@ std::string WhatIsHere(const node::MetaRecovery& plan) {
                      "  the cluster map is of version " +
                      Number(plan.state.map.version.value()) + "; the group is on " +
                      NodeNames(members) + "\n";
+  if (plan.map.version > plan.state.map.version) {
+    text += "  the node has heard of version " + Number(plan.map.version.value()) +
+            " of the map, and that one is taken\n";
+  }
   if (copy.suspect) {
     text += "  the end of its log was torn: it may lack what it acknowledged last\n";
   }
@@ -107,7 +111,9 @@ Result<std::string> RecoverCluster(const std::string& data_dir, bool dry_run) {
   report +=
       dry_run ? "nothing was changed. Compare with every other directory that is left of these "
                 "nodes (this command, there): the highest term is the newest copy, then the "
-                "highest index. Then the same without --dry_run, on one of them only\n"
+                "highest index. Then the same without --dry_run, on one of them only. "
+                "If that node was down, first let it run beside all nodes that are left for a "
+                "minute: they tell it of newer nodes and grants\n"
               : "start the node as ever: it leads the meta group alone, and the others are told. "
                 "Every node must run this release from now on. Shards without a majority are next: "
                 "ringfortctl recover --all-lost --dry-run\n";

@@ -11,6 +11,7 @@
 #include <map>
 #include <sstream>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -228,8 +229,15 @@ TEST_F(Recovery, FromAVoidCopyTheMapIsNewerThanAllThatItsNodeHasSeen) {
       return status.ok() && !status->void_copies.empty();
     })) << cluster_.Output(3);
   }
+  std::this_thread::sleep_for(seconds(3));  // Until it has stored the map.
   for (const std::uint32_t node : {1U, 3U}) cluster_.Kill(node);
   begin_anew(3);
+  {
+    Client client = cluster_.Connect();
+    const auto map = client.Map();
+    ASSERT_TRUE(map.ok()) << map.status().ToString();
+    EXPECT_EQ(map->nodes[1].weight, 9U) << "what its node has heard of stays";
+  }
   EXPECT_GT(change_map(11), seen);
 }
 
