@@ -69,7 +69,8 @@ void Node::Run() {
       [this](std::function<void(LogCompactor::Shards)> then) {
         replicas_.Collect(std::move(then));
       },
-      [this] { return replicas_.loops().CountWork(); });
+      [this] { return replicas_.loops().CountWork(); },
+      [this](ShardId shard) { replicas_.CutVoidLog(shard); });
   map_.Start();
   waiting_for_.Set("");
   serving_.store(true, std::memory_order_release);

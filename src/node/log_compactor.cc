@@ -29,9 +29,10 @@ LogCompactor::LogCompactor(LogCompactorOptions options, env::Loop* control, env:
       on_fatal_(std::move(on_fatal)),
       say_(std::move(say)) {}
 
-void LogCompactor::Start(Collect collect, CountWork count_work) {
+void LogCompactor::Start(Collect collect, CountWork count_work, OnStuck on_stuck) {
   collect_ = std::move(collect);
   count_work_ = std::move(count_work);
+  on_stuck_ = std::move(on_stuck);
   Look();
 }
 
@@ -124,10 +125,12 @@ Status LogCompactor::WriteAgainWithoutReplica(std::set<ShardId> holders, const S
     if (log_bytes > 2 * std::max(options_.log_bytes_max, said_at_bytes_)) {
       said_at_bytes_ = log_bytes;
       say_("the log has grown to " + std::to_string(log_bytes >> 20) +
-           " MiB: a void or quarantined copy of shard " + std::to_string(shard.value()) +
+           " MiB: a void copy of shard " + std::to_string(shard.value()) +
            " keeps its oldest segment (see ringfortctl doctor)");
     }
+    const std::size_t before = rewritten_bytes_;
     if (Status status = WriteAgain(shard); !status.ok()) return status;
+    if (rewritten_bytes_ == before) control_->Post([this, shard] { on_stuck_(shard); });
   }
   return Status::Ok();
 }

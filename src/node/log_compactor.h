@@ -51,7 +51,11 @@ class LogCompactor {
   /// Gives the same number for as long as no replica writes or sends anything.
   using CountWork = std::function<std::uint64_t()>;
 
-  void Start(Collect collect, CountWork count_work);
+  /// On the control loop, with each round: a shard without a replica keeps a full log, and its
+  /// entries are not written again.
+  using OnStuck = std::function<void(ShardId)>;
+
+  void Start(Collect collect, CountWork count_work, OnStuck on_stuck);
   void Stop() { stopped_ = true; }
 
  private:
@@ -60,7 +64,7 @@ class LogCompactor {
   bool IsRoundDue(std::size_t bytes);
   /// On the pool.
   Status FlushAndCompact(const Shards& shards);
-  /// Nobody cuts the log of a copy that is void or quarantined.
+  /// No replica cuts the log of a copy that is void.
   Status WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards,
                                   std::size_t log_bytes);
   /// What a flush did not free.
@@ -74,6 +78,7 @@ class LogCompactor {
   const Say say_;
   Collect collect_;
   CountWork count_work_;
+  OnStuck on_stuck_;
   /// The log's size and the count of work at the last look; and how many in a row have found them
   /// so.
   std::pair<std::size_t, std::uint64_t> seen_;

@@ -148,6 +148,12 @@ Result<ReplicaLoader::Loaded> ReplicaLoader::LoadAll(const proto::BootstrapRecor
     loaded.buried[shard.shard] = shard.hard_state.self;
     services_->log_line("shard " + std::to_string(shard.shard.value()) +
                         " is quarantined on this node: " + replica.status().message());
+    // Its data are ahead of all its entries, and nobody else would cut them.
+    const raft::Copy copy = CopyOf(shard, self_.node, self_.incarnation, epochs.Of(shard.shard));
+    services_->log->TruncatePrefix(shard.shard, copy.last, copy.last_term, copy.members);
+  }
+  if (loaded.quarantined > 0) {
+    if (Status status = services_->log->Sync(); !status.ok()) return status;
   }
   return loaded;
 }

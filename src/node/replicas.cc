@@ -7,6 +7,7 @@
 #include "node/claims.h"
 #include "node/gather.h"
 #include "node/new_beginning.h"
+#include "replica/recovery.h"
 
 namespace ringfort::node {
 namespace {
@@ -312,6 +313,7 @@ void Replicas::LearnEpoch(ShardId shard, std::uint64_t epoch) {
 void Replicas::TakeOffIfVoid(ShardId shard) {
   ShardLoop& loop = loops_.Of(shard);
   loop.loop()->Post([this, &loop, shard, epoch = epochs_.Of(shard)] {
+    loop.RunReadyPass();  // So that the log gets all entries that the replica counts as its own.
     const replica::Replica* replica = loop.Find(shard);
     if (replica == nullptr || replica->raft().epoch() >= epoch) return;
     const std::shared_ptr<replica::Replica> taken = loop.Remove(shard);
@@ -337,8 +339,8 @@ void Replicas::SayVoid(ShardId shard) {
                       ": its replica here is void: the shard was begun anew without "
                       "it, as epoch " +
                       std::to_string(raft::EpochCount(epochs_.Of(shard))) +
-                      "; it counts for nothing, and its log and data stay (ringfortctl shard " +
-                      word + " discard-void --node=" + std::to_string(self_.node.value()) +
+                      "; it counts for nothing, and its entries stay (ringfortctl shard " + word +
+                      " discard-void --node=" + std::to_string(self_.node.value()) +
                       " deletes them once the shard's copies are whole)");
 }
 
@@ -369,6 +371,28 @@ void Replicas::DropVoid(ShardId shard, std::function<void()> then) {
     EndChange(shard);
     DropLater(voids_.Take(shard));
     then();
+  });
+}
+
+void Replicas::CutVoidLog(ShardId shard) {
+  const VoidReplica* left = voids_.Find(shard);
+  if (stopped_ || left == nullptr || left->cut_was_tried || !left->readers.expired()) return;
+  // A flush would wait for room, and keep an operator from discarding the copy.
+  if (owner_->RoomOf(self_.node) != storage::DiskRoom::kEnough || !BeginChange(shard)) return;
+  voids_.NoteCutTried(shard);
+  const raft::LogBase end{left->copy.last, left->copy.last_term, left->copy.members};
+  const auto cut = [this, shard, generation = left->generation, end] {
+    const Status status =
+        replica::ApplyAndCutLog({shard, generation}, end, services_->log, services_->shards);
+    if (!status.ok()) {
+      services_->log_line("shard " + std::to_string(shard.value()) +
+                          ": the log of its void copy cannot be cut: " + status.message());
+    }
+    OnControl([this, shard] { EndChange(shard); });
+  };
+  // The epoch first, or a crash would leave a replica that has applied what is not committed.
+  identity_->Save([this, cut] {
+    if (!stopped_) services_->shard_pool->Post(cut);
   });
 }
 

@@ -101,6 +101,9 @@ class Replicas {
   void TakeOffIfVoid(ShardId shard);
   /// Its void replica goes; `then` once the log says so.
   void DropVoid(ShardId shard, std::function<void()> then);
+  /// If the shard's replica here is void: its entries go from the log into its data
+  /// [member.void-log]. Does nothing while that cannot be done.
+  void CutVoidLog(ShardId shard);
 
  private:
   std::unique_ptr<ShardLoop> MakeLoop(env::Loop* loop);

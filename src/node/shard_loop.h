@@ -132,6 +132,8 @@ class ShardLoop final : public replica::Host {
   /// With all that heartbeats told up to now. Null: there is none.
   [[nodiscard]] replica::Replica* Find(ShardId shard);
   void ForEach(const std::function<void(replica::Replica&)>& visit);
+  /// Gives a turn now to all who have asked for one. Not during a turn.
+  void RunReadyPass();
 
   void Deliver(const env::PeerIdentity& from, std::vector<wire::ShardMessage> messages);
   /// A part of a snapshot for a replica that is not here, and may be made.
@@ -295,7 +297,6 @@ class ShardLoop final : public replica::Host {
   void Tick();
   void EndIdleness();
   void PostReadyPass();
-  void RunReadyPass();
   void StoreSoon();
   void Store();
   void SendMessages();

@@ -27,6 +27,8 @@ struct VoidReplica {
   std::uint64_t data_bytes = 0;
   /// Who may still read its data.
   std::weak_ptr<storage::ShardData> readers;
+  /// Since this start. What has failed once would fail again.
+  bool cut_was_tried = false;
 };
 
 /// Of the control loop.
@@ -44,6 +46,7 @@ class VoidCopies {
   void Add(ShardId shard, VoidReplica replica) {
     replicas_.insert_or_assign(shard, std::move(replica));
   }
+  void NoteCutTried(ShardId shard) { replicas_.at(shard).cut_was_tried = true; }
   /// The shard has another epoch.
   void OnEpoch(ShardId shard);
   /// It is there. Its data are for who asks to drop.

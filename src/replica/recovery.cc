@@ -31,11 +31,16 @@ Status CopyData(storage::ShardStore* store, storage::ShardStore::Name from,
   return (*import)->Finish();
 }
 
-Status ApplyRest(storage::LogStore* log, ShardId shard, LogIndex last, StateMachine* machine) {
-  while (machine->applied().index < last) {
-    auto entries = log->Read(shard, machine->applied().index + 1, last, kApplyBytes);
+Status ApplyRest(const RecoverySource& source, storage::LogStore* log,
+                 const std::shared_ptr<storage::ShardData>& data) {
+  auto loaded = StateMachine::Load(data);
+  if (!loaded.ok()) return loaded.status();
+  StateMachine& machine = **loaded;
+  while (machine.applied().index < source.last) {
+    auto entries =
+        log->Read(source.name.shard, machine.applied().index + 1, source.last, kApplyBytes);
     if (!entries.ok()) return entries.status();
-    if (auto applied = machine->Apply(*entries, /*may_wait=*/true); !applied.ok()) {
+    if (auto applied = machine.Apply(*entries, /*may_wait=*/true); !applied.ok()) {
       return applied.status();
     }
   }
@@ -69,10 +74,7 @@ Status Make(const RecoverySource& source, storage::ShardStore::Name to, const ra
   if (Status status = CopyData(store, source.name, to); !status.ok()) return status;
   auto data = store->Open(to);
   if (!data.ok()) return data.status();
-  auto machine = StateMachine::Load(*data);
-  if (!machine.ok()) return machine.status();
-  Status status = ApplyRest(log, source.name.shard, source.last, machine->get());
-  machine->reset();
+  Status status = ApplyRest(source, log, *data);
   (*data)->Attach(nullptr);  // Its sessions are to go with the others.
   if (status.ok()) status = DropSessions(data->get());
   if (status.ok()) status = (*data)->Apply({}, {base.index, base.term}, /*may_wait=*/true);
@@ -99,6 +101,19 @@ Status MakeRecoveredData(const RecoverySource& source, storage::ShardStore::Name
   if (status.ok() || !IsThere(*store, to)) return status;
   const Status dropped = store->Drop(to);
   return dropped.ok() ? status : dropped;
+}
+
+Status ApplyAndCutLog(storage::ShardStore::Name name, const raft::LogBase& end,
+                      storage::LogStore* log, storage::ShardStore* store) {
+  auto data = store->Open(name);
+  if (!data.ok()) return data.status();
+  Status status = (*data)->damage();
+  if (status.ok()) status = log->Sync();
+  if (status.ok()) status = ApplyRest({name, end.index}, log, *data);
+  if (status.ok()) status = (*data)->Flush();
+  if (!status.ok()) return status;
+  log->TruncatePrefix(name.shard, end.index, end.term, end.members);
+  return log->Sync();
 }
 
 }  // namespace ringfort::replica

@@ -1,4 +1,4 @@
-// The data of a shard that is begun anew from one copy (raft/recovery.h).
+// The data of a shard that is begun anew from one copy (raft/recovery.h), and of the other copies.
 #pragma once
 
 #include "base/ids.h"
@@ -23,5 +23,12 @@ struct RecoverySource {
 Status MakeRecoveredData(const RecoverySource& source, storage::ShardStore::Name to,
                          const raft::LogBase& base, storage::LogStore* log,
                          storage::ShardStore* store);
+
+/// Applies a copy's log up to `end` to its own data, committed or not, durably, and then cuts the
+/// log there. MakeRecoveredData makes the same of the copy afterwards. Only for one that never runs
+/// again, and that nobody else uses meanwhile. After an error the log is as it was; kCorruption:
+/// the data are damaged. Not on a loop.
+Status ApplyAndCutLog(storage::ShardStore::Name name, const raft::LogBase& end,
+                      storage::LogStore* log, storage::ShardStore* store);
 
 }  // namespace ringfort::replica

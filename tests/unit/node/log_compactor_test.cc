@@ -59,7 +59,8 @@ class LogCompactorTest : public testing::Test {
       data_.push_back(std::make_shared<CountedData>());
       kept.push_back({ShardId(i), data_.back(), &shard_loop_});
     }
-    compactor_.Start([kept](const auto& then) { then(kept); }, [this] { return work_; });
+    compactor_.Start([kept](const auto& then) { then(kept); }, [this] { return work_; },
+                     [](ShardId) {});
   }
   std::vector<int> Flushes() const {
     std::vector<int> flushes;

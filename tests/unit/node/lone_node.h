@@ -93,7 +93,7 @@ class LoneNodeTest : public testing::Test {
     services.log_line = [this](const std::string& line) { lines_.push_back(line); };
     services.draw_secret = [this] { return random_.Next(); };
     services.counters = [] { return std::vector<std::pair<std::string, std::uint64_t>>(); };
-    process_->node = std::make_unique<Node>(NodeOptions(), Config(), identity_.stored, services);
+    process_->node = std::make_unique<Node>(options_, Config(), identity_.stored, services);
   }
   void Start(bool in_order = true) {
     Make(in_order);
@@ -163,6 +163,7 @@ class LoneNodeTest : public testing::Test {
     Hear(message, from);
   }
 
+  NodeOptions options_;
   IdentityInMemory identity_;
   StoppedWallClock wall_;
   sim::MemoryShardStore shards_;

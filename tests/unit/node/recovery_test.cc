@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/meta_recovery.h"
+#include "storage/encoding.h"
 #include "tests/unit/node/lone_node.h"
 #include "tests/unit/node/whole_snapshot.h"
 #include "wire/raft_codec.h"
@@ -244,6 +246,97 @@ TEST_F(NodeRecovery, AVoidReplicaStaysUntilItIsDiscarded) {
   EXPECT_TRUE(fatal_.ok()) << fatal_.ToString();
 }
 
+/// Shard 0 has a put that is not committed, in the oldest segment of a log that is over its budget.
+class VoidCopyInAFullLog : public NodeRecovery {
+ protected:
+  VoidCopyInAFullLog() {
+    options_.log_compactor.log_bytes_max = 1;
+    peers_know_ = FeatureLevel(1);
+  }
+  void StartWithAPut() {
+    Start();
+    proto::Command open;
+    open.mutable_open_session();
+    proto::Command put;
+    put.mutable_write()->set_session(1);
+    put.mutable_write()->set_sequence(1);
+    put.mutable_write()->add_operations()->mutable_key()->set_shard_key("k");
+    proto::PeerMessage batch;
+    proto::AppendRequest* append = FromNode2(0, 3, &batch)->mutable_append_request();
+    for (const proto::Command& command : {open, put}) {
+      proto::LogEntry* entry = append->add_entries();
+      entry->set_term(3);
+      entry->set_index(static_cast<std::uint64_t>(append->entries_size()));
+      entry->set_kind(static_cast<std::uint32_t>(raft::EntryKind::kCommand));
+      entry->set_data(command.SerializeAsString());
+    }
+    HearAll(batch);
+    BeginSegment();
+    process_->loop.Pass(3s);  // They are written again, and then nothing more may be.
+    BeginSegment();
+  }
+  void BeginSegment() {
+    while (log_->usage().oldest.empty()) {
+      proto::PeerMessage batch;
+      FromNode2(1, ++term_, &batch)->mutable_append_request();
+      HearAll(batch);
+    }
+  }
+  bool HasThePut(storage::Generation generation) {
+    const auto data = shards_.Open({ShardId(0), generation}).value();
+    return data->Get(storage::EncodeDataKey("k", ""), storage::ReadDepth::kDisk)->has_value();
+  }
+  bool IsCut() const { return log_->WrittenBase(ShardId(0))->index == LogIndex(2); }
+
+  std::uint64_t term_ = 3;
+};
+
+// [member.void-log]. The run: nobody cuts its log, so no later segment can go either, and the disk
+// fills up.
+TEST_F(VoidCopyInAFullLog, GivesItsEntriesToItsData) {
+  StartWithAPut();
+  ASSERT_FALSE(HasThePut(storage::Generation(1)));
+  HearAll(EpochOfShard0(1));
+  process_->loop.Pass(3s);
+  EXPECT_TRUE(IsCut());
+  Restart();
+  const proto::NodeStatus status = OwnStatus();
+  ASSERT_THAT(status.void_copies(), SizeIs(1));
+  EXPECT_EQ(status.void_copies(0).last_index(), 2U);
+  EXPECT_EQ(status.void_copies(0).last_term(), 3U);
+  AskToRecover(/*dry_run=*/false, /*accept_loss=*/true);
+  process_->loop.Pass(3s);
+  ASSERT_TRUE(asked_->has_shard_recovery()) << asked_->error().message();
+  EXPECT_TRUE(HasThePut(log_->WrittenGeneration(ShardId(0))));
+  EXPECT_TRUE(fatal_.ok()) << fatal_.ToString();
+}
+
+TEST_F(VoidCopyInAFullLog, HasInItsLogWhatCameRightBehindTheEpoch) {
+  StartWithAPut();
+  proto::PeerMessage batch;
+  proto::AppendRequest* append = FromNode2(0, 3, &batch)->mutable_append_request();
+  append->set_previous_index(2);
+  append->set_previous_term(3);
+  append->add_entries()->set_index(3);
+  append->mutable_entries(0)->set_term(3);
+  Hear(EpochOfShard0(1));
+  Hear(batch);
+  process_->loop.Pass(3s);
+  EXPECT_EQ(log_->WrittenBase(ShardId(0))->index, LogIndex(3));
+}
+
+// The run: after a crash it is a replica again, and has applied what is not committed.
+TEST_F(VoidCopyInAFullLog, StaysAsItIsUntilTheEpochIsStored) {
+  StartWithAPut();
+  identity_.failure = Status(Code::kDiskFull, "no room");
+  HearAll(EpochOfShard0(1));
+  process_->loop.Pass(3s);
+  EXPECT_FALSE(HasThePut(storage::Generation(1)));
+  identity_.failure = Status::Ok();
+  process_->loop.Pass(3s);
+  EXPECT_TRUE(IsCut());
+}
+
 // The run: the void replica is still counted as a follower by what its cell says to heartbeats, and
 // the primary of the epoch that is over keeps its lease by it.
 TEST_F(NodeRecovery, AVoidReplicaIsNotCountedByHeartbeats) {
@@ -269,6 +362,19 @@ TEST_F(NodeRecovery, AVoidReplicaIsNotCountedByHeartbeats) {
   EXPECT_EQ(named(), 0) << "it follows";
   HearAll(EpochOfShard0(1));
   EXPECT_EQ(named(), 1);
+}
+
+TEST_F(NodeRecovery, TheMetaGroupBeginsWithTheNewestMapInWhichItsNodeHasAPlace) {
+  const ring::ClusterMap of_copy = *MapOf(identity_.stored.record());
+  ring::ClusterMap known = of_copy;
+  known.access.only_granted = true;
+  EXPECT_EQ(MapToBeginWith(known, of_copy, NodeId(1)), known) << "the copy's was not committed";
+  known.version = known.version + 1;
+  EXPECT_EQ(MapToBeginWith(of_copy, known, NodeId(1)), known);
+  ring::ClusterMap without = known;
+  without.nodes[0].state = ring::NodeState::kRemoved;
+  without.nodes.erase(without.nodes.begin() + 1);
+  EXPECT_EQ(MapToBeginWith(without, of_copy, NodeId(1)), known);
 }
 
 TEST_F(NodeRecovery, WhoSpeaksInAnOlderEpochIsToldSo) {

@@ -475,6 +475,32 @@ TEST_F(Replicas, OneWhoseLogLostSomethingIsQuarantinedAndReplaced) {
   EXPECT_TRUE(fatal_.ok()) << fatal_.ToString();
 }
 
+// Its data are ahead of all its entries, which would keep every later segment of the log.
+TEST_F(Replicas, OneThatIsQuarantinedKeepsNoEntriesAndStaysQuarantined) {
+  Start();
+  proto::PeerMessage batch;
+  proto::LogEntry* entry = FromNode2(0, 3, &batch)->mutable_append_request()->add_entries();
+  entry->set_term(3);
+  entry->set_index(1);
+  entry->set_kind(static_cast<std::uint32_t>(raft::EntryKind::kNoop));
+  Hear(batch);
+  process_->loop.Pass(100ms);
+  Crash();
+  ASSERT_EQ(log_->WrittenTerm(ShardId(0), LogIndex(1)), Term(3));
+  {
+    const auto data = shards_.Open({ShardId(0), storage::Generation(1)}).value();
+    ASSERT_TRUE(data->Apply({}, {LogIndex(50), Term(3)}, /*may_wait=*/true).ok());
+    ASSERT_TRUE(data->Flush().ok());
+  }
+  for (int start = 0; start < 2; ++start) {
+    Start();
+    EXPECT_EQ(log_->WrittenBase(ShardId(0))->index, LogIndex(1));
+    EXPECT_EQ(Hosted(), 0U);
+    Crash();
+  }
+  EXPECT_TRUE(fatal_.ok()) << fatal_.ToString();
+}
+
 // The run: somebody watches a rolling restart, and a polite stop ends by SIGSEGV.
 TEST_F(Replicas, OneThatHasStoppedStillSaysHowItIs) {
   Start();
