@@ -6,6 +6,7 @@
 
 #include "features/features.h"
 #include "meta/move_stage.h"
+#include "meta/move_steps.h"
 #include "meta/moved_nodes.h"
 #include "meta/names.h"
 #include "meta/node_sets.h"
@@ -21,10 +22,6 @@ using ring::NodeInfo;
 using ring::NodeState;
 
 constexpr std::size_t kNamesMax = 16;
-
-std::string Mebibytes(std::uint64_t bytes) {
-  return std::to_string(bytes >> 20) + " MiB";
-}
 
 // A learner that becomes a voter by itself is the shard's own matter. Any other was to become one
 // by a move, which may have been taken back since.
@@ -269,7 +266,7 @@ class Round {
       const std::size_t healthy = news == nullptr ? 0 : reports_.HealthyVoters(*news, now_).size();
       order.emplace_back(!begun, urgency, urgency == 0 ? healthy : 0, shard);
       steps_.moves[shard].begun = begun;
-      if (begun && LedNow(shard) != nullptr) Occupy(news, move);
+      if (begun && LedNow(shard) != nullptr) moves_.Occupy(shard, move, *news);
     }
     std::ranges::sort(order);
     std::string done;
@@ -281,7 +278,7 @@ class Round {
         progress->stuck = "no node says that it leads the shard (see ringfortctl doctor)";
         continue;
       }
-      if (!TakeStep(shard, state().map.moves.at(shard), *news, progress)) continue;
+      if (!moves_.Take(shard, state().map.moves.at(shard), *news, progress)) continue;
       ring::ClusterMap& map = Edit().map;
       Nodes& place = shard == map.meta_shard() ? map.meta : map.placement[shard.value()];
       place = std::move(map.moves.at(shard).to);
@@ -299,148 +296,6 @@ class Round {
     return news != nullptr && reports_.IsAlive(news->primary, now_) ? news : nullptr;
   }
 
-  // A move fills its new nodes, from the shard's primary.
-  void Occupy(const LastShardReport* news, const Move& move) {
-    for (const NodeId node : Without(move.to, NodesOf(news->members.voters))) ++busy_[node];
-    ++busy_[news->primary];
-  }
-
-  [[nodiscard]] bool IsBusy(const LastShardReport& news, const Nodes& filled) const {
-    const auto busy = [this](NodeId node) {
-      const auto found = busy_.find(node);
-      return found != busy_.end() && found->second >= options_.moves_per_node;
-    };
-    return busy(news.primary) || std::ranges::any_of(filled, busy);
-  }
-
-  // True: the shard is where it should be.
-  bool TakeStep(ShardId shard, const Move& move, const LastShardReport& news, Progress* progress) {
-    const raft::Members& members = news.members;
-    const Nodes voters = NodesOf(members.voters);
-    const Nodes learners = NodesOf(members.learners);
-    progress->stuck = news.refused;
-    if (news.changing) {
-      progress->stage = "changing the voters";
-      return false;
-    }
-    const Nodes fresh = Without(move.to, voters);
-    if (const Nodes missing = Without(fresh, learners); !missing.empty()) {
-      if (!progress->begun && !MayBegin(news, missing, progress)) return false;
-      if (!CanTake(shard, news, missing, progress)) return false;
-      if (!progress->begun) Occupy(&news, move);
-      progress->begun = true;
-      progress->stage = "adding learners";
-      SetMembers change{voters, {}};
-      for (const raft::Member& learner : members.learners) {
-        if (Contains(move.to, learner.node)) {
-          change.learners.emplace_back(learner.node, learner.incarnation);
-        }
-      }
-      for (const NodeId node : missing) {
-        change.learners.emplace_back(node, reports_.Of(node)->identity.incarnation);
-      }
-      Give(shard, news, std::move(change));
-      return false;
-    }
-    if (!progress->begun && fresh.empty() && state().paused) {
-      progress->stage = "paused";
-      return false;
-    }
-    if (!HaveCaughtUp(news, fresh, progress)) return false;
-    if (IsSameSet(voters, move.to)) {
-      if (learners.empty()) return true;
-      Give(shard, news, SetMembers{voters, {}});
-      return false;
-    }
-    ChangeVoters(shard, move, news, fresh, progress);
-    return false;
-  }
-
-  bool MayBegin(const LastShardReport& news, const Nodes& missing, Progress* progress) const {
-    progress->stage = state().paused ? "paused" : "waits for its turn";
-    return !state().paused && !IsBusy(news, missing);
-  }
-
-  bool CanTake(ShardId shard, const LastShardReport& news, const Nodes& missing,
-               Progress* progress) const {
-    for (const NodeId node : missing) {
-      if (!reports_.IsAlive(node, now_)) {
-        progress->stuck = Name(node) + " does not answer (start it, or remove it)";
-        return false;
-      }
-      const LastNodeReport& there = *reports_.Of(node);
-      if (there.voids.contains(shard)) {
-        progress->stuck = Name(node) + " keeps a void copy of it (ringfortctl shard " +
-                          ShardWord(state().map, shard) +
-                          " discard-void --node=" + std::to_string(node.value()) + ")";
-        return false;
-      }
-      const std::uint64_t needed = news.data_bytes + options_.reserve_bytes;
-      if (there.room != storage::DiskRoom::kEnough || there.disk_free_bytes < needed) {
-        progress->stuck = "the disk of " + Name(node) + " has " + Mebibytes(there.disk_free_bytes) +
-                          " free, the move needs " + Mebibytes(needed) +
-                          " (free space there, or raise the others' weights)";
-        return false;
-      }
-    }
-    return true;
-  }
-
-  bool HaveCaughtUp(const LastShardReport& news, const Nodes& fresh, Progress* progress) const {
-    for (const NodeId node : fresh) {
-      const FollowerReport* follower = news.Find(node);
-      if (follower != nullptr && follower->caught_up) continue;
-      progress->stage = "copying";
-      if (!reports_.IsAlive(node, now_)) {
-        progress->stuck = Name(node) + " does not answer (start it, or remove it)";
-      }
-      return false;
-    }
-    return true;
-  }
-
-  void ChangeVoters(ShardId shard, const Move& move, const LastShardReport& news,
-                    const Nodes& fresh, Progress* progress) {
-    progress->stage = "changing the voters";
-    const Nodes healthy = reports_.HealthyVoters(news, now_);
-    Nodes healthy_then = fresh;
-    for (const NodeId node : healthy) {
-      if (Contains(move.to, node)) healthy_then.push_back(node);
-    }
-    const std::size_t wanted = std::min(healthy.size(), move.to.size());
-    if (healthy_then.size() < wanted || healthy_then.size() * 2 <= move.to.size()) {
-      progress->stuck = "of its new voters only " + std::to_string(healthy_then.size()) +
-                        " are healthy (bring the others back, or remove them)";
-      return;
-    }
-    if (!Contains(move.to, news.primary)) {
-      // Where all disks are full, a full one leads as well as the one that is to be emptied.
-      const LastNodeReport* leads_now = reports_.Of(news.primary);
-      const storage::DiskRoom worst =
-          leads_now == nullptr ? storage::DiskRoom::kEnough : leads_now->room;
-      const bool fresh_may_lead =
-          std::ranges::any_of(fresh, [&](NodeId node) { return MayLead(node, worst); });
-      bool waits = false;
-      for (const NodeId node : move.to) {
-        if (!Contains(healthy, node)) continue;
-        // Not for room on a disk: the moves that would make it wait for this one.
-        waits = waits || !fresh_may_lead || !MayLead(node, storage::DiskRoom::kExhausted);
-        if (!MayLead(node, worst)) continue;
-        progress->stage = "handing the role over";
-        Give(shard, news, TransferTo{node});
-        return;
-      }
-      if (waits) {
-        progress->stuck =
-            "none of its new voters may lead now: they have just been started, lag, are "
-            "being stopped, or their disks are full (it goes on when one may)";
-        return;
-      }
-      // Without any, the primary steps aside by itself when it is a member no more.
-    }
-    Give(shard, news, SetMembers{move.to, {}});
-  }
-
   // Primaries.
 
   void PreferPrimaries() {
@@ -448,21 +303,11 @@ class Round {
       const LastShardReport* news = reports_.Of(shard);
       if (!MayBeMisplaced(state().map, shard, news)) continue;
       const NodeId preferred = state().map.PlaceOf(shard).front();
-      if (news->primary == preferred || !MayLead(preferred, storage::DiskRoom::kEnough)) continue;
+      if (news->primary == preferred || !moves_.MayLead(preferred, storage::DiskRoom::kEnough))
+        continue;
       if (!Contains(reports_.HealthyVoters(*news, now_), preferred)) continue;
-      Give(shard, *news, TransferTo{preferred});
+      moves_.Give(shard, *news, TransferTo{preferred});
     }
-  }
-
-  [[nodiscard]] bool MayLead(NodeId node, storage::DiskRoom worst) const {
-    const LastNodeReport* news = reports_.Of(node);
-    return news != nullptr && news->ready && !news->shutting_down && news->room <= worst &&
-           now_ - news->since >= options_.settled_after;
-  }
-
-  template <typename What>
-  void Give(ShardId shard, const LastShardReport& news, What what) {
-    steps_.orders.push_back({news.primary, shard, news.members.index, std::move(what)});
   }
 
   void Event(std::string what) { steps_.events.push_back(std::move(what)); }
@@ -476,10 +321,9 @@ class Round {
   const MonotonicTime now_;
   const ReconcilerOptions& options_;
   Steps steps_;
+  MoveSteps moves_{before_, reports_, now_, options_, &steps_.orders};
   /// With how long they were silent.
   std::vector<std::pair<NodeId, Duration>> lost_now_;
-  /// By node: moves that fill it or that its primaries feed.
-  std::map<NodeId, std::size_t> busy_;
 };
 
 }  // namespace

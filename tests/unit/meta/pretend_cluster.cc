@@ -87,8 +87,11 @@ void PretendCluster::LiveOn(Shard* shard) {
   if (primary == shard->members.voters.end() || !leads(*primary)) {
     shard->primary = std::ranges::find_if(shard->members.voters, leads)->node;
   }
+  const ShardId id(static_cast<std::uint32_t>(shard - shards.data()));
   raft::ForEachMember(shard->members, [&](const raft::Member& member) {
-    if (nodes.at(member.node).alive && random.OneIn(3)) shard->caught_up.insert(member.id);
+    const Node& node = nodes.at(member.node);
+    if (node.voids.contains(id)) return;
+    if (node.alive && random.OneIn(3)) shard->caught_up.insert(member.id);
   });
 }
 
@@ -100,6 +103,7 @@ void PretendCluster::Report(NodeId id) {
   report.set_disk_free_bytes(std::uint64_t{1} << 40);
   report.set_replicas(ReplicasOn(id) + node.stale_replicas);
   report.set_disk_room(static_cast<std::uint32_t>(node.room));
+  for (const ShardId shard : node.voids) report.add_void_shards(shard.value());
   for (std::uint32_t i = 0; i < shards.size(); ++i) {
     const Shard& shard = shards[i];
     if (shard.primary != id) continue;

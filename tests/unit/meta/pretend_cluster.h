@@ -29,6 +29,7 @@ class PretendCluster {
     std::string address = {};
     /// Replicas that are no members any more, and that it was not told to destroy.
     std::uint32_t stale_replicas = 0;
+    std::set<ShardId> voids = {};
   };
   struct Shard {
     raft::Members members;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/check.h"
 #include "tests/unit/meta/pretend_cluster.h"
 #include "wire/raft_codec.h"
 
@@ -24,6 +25,31 @@ class ReconcilerTest : public testing::Test {
     EXPECT_TRUE(std::ranges::any_of(cluster.events, [&](const std::string& event) {
       return event.ends_with(end);
     })) << end;
+  }
+  /// Each shard without a primary, from a copy that is left.
+  static std::set<ShardId> BeginLostAnew(PretendCluster* cluster) {
+    std::set<ShardId> begun;
+    for (std::uint32_t i = 0; i < cluster->shards.size(); ++i) {
+      PretendCluster::Shard& shard = cluster->shards[i];
+      if (shard.primary != NodeId()) continue;
+      const auto alive = std::ranges::find_if(shard.members.voters, [&](const raft::Member& voter) {
+        return cluster->nodes.at(voter.node).alive;
+      });
+      RF_CHECK(alive != shard.members.voters.end());
+      raft::Member voter = *alive;
+      voter.id = ReplicaId(shard.members.newest_id.value() + 65'536);
+      raft::Members members;
+      members.voters = {voter};
+      members.newest_id = voter.id;
+      members.index = LogIndex(std::uint64_t{1} << 32);
+      members.format = raft::MembersFormat::kNumbered;
+      members.epoch = 1;
+      shard.members = members;
+      shard.caught_up = {voter.id};
+      shard.primary = voter.node;
+      begun.insert(ShardId(i));
+    }
+    return begun;
   }
   static void ExpectNothingWrong(const PretendCluster& cluster) {
     EXPECT_TRUE(cluster.wrong.empty()) << cluster.wrong.front();
@@ -289,27 +315,7 @@ TEST_F(ReconcilerTest, AShardThatWasBegunAnewGetsItsCopiesBack) {
   ASSERT_TRUE(cluster.Settle());
   for (const NodeId dead : {NodeId(4), NodeId(5)}) cluster.Kill(dead);
   Run(&cluster, std::chrono::seconds(2));
-  std::set<ShardId> begun;
-  for (std::uint32_t i = 0; i < cluster.shards.size(); ++i) {
-    PretendCluster::Shard& shard = cluster.shards[i];
-    if (shard.primary != NodeId()) continue;
-    const auto alive = std::ranges::find_if(shard.members.voters, [&](const raft::Member& voter) {
-      return cluster.nodes.at(voter.node).alive;
-    });
-    ASSERT_NE(alive, shard.members.voters.end());
-    raft::Member voter = *alive;
-    voter.id = ReplicaId(shard.members.newest_id.value() + 65'536);
-    raft::Members members;
-    members.voters = {voter};
-    members.newest_id = voter.id;
-    members.index = LogIndex(std::uint64_t{1} << 32);
-    members.format = raft::MembersFormat::kNumbered;
-    members.epoch = 1;
-    shard.members = members;
-    shard.caught_up = {voter.id};
-    shard.primary = voter.node;
-    begun.insert(ShardId(i));
-  }
+  const std::set<ShardId> begun = BeginLostAnew(&cluster);
   ASSERT_FALSE(begun.empty());
   ASSERT_TRUE(cluster.Settle());
   for (std::uint32_t i = 0; i < cluster.shards.size(); ++i) {
@@ -320,6 +326,44 @@ TEST_F(ReconcilerTest, AShardThatWasBegunAnewGetsItsCopiesBack) {
   EXPECT_TRUE(std::ranges::any_of(cluster.events, [](const std::string& event) {
     return event.starts_with("begun anew from one copy: ");
   }));
+  ExpectNothingWrong(cluster);
+}
+
+// The run: two of three are gone for good, and there is one new machine. The plan keeps a dead
+// node.
+TEST_F(ReconcilerTest, AShardThatWasBegunAnewTakesTheCopiesThatItCanGet) {
+  PretendCluster cluster(3, 16, 3, 1);
+  ASSERT_TRUE(cluster.Settle());
+  for (const NodeId dead : {NodeId(2), NodeId(3)}) cluster.Kill(dead);
+  Run(&cluster, std::chrono::seconds(2));
+  BeginLostAnew(&cluster);
+  cluster.Join();
+  Run(&cluster, std::chrono::minutes(10));
+  for (const auto& shard : cluster.shards) EXPECT_EQ(cluster.HealthyVoters(shard), 2U);
+  cluster.Join();
+  ASSERT_TRUE(cluster.Settle());
+  for (const auto& shard : cluster.shards) EXPECT_EQ(cluster.HealthyVoters(shard), 3U);
+  ExpectNothingWrong(cluster);
+}
+
+// The run: a void copy is discarded only when the others are whole, and these wait for it.
+TEST_F(ReconcilerTest, AVoidCopyDoesNotKeepAShardAtOneCopy) {
+  PretendCluster cluster(3, 16, 3, 1);
+  ASSERT_TRUE(cluster.Settle());
+  for (const NodeId dead : {NodeId(2), NodeId(3)}) cluster.Kill(dead);
+  Run(&cluster, std::chrono::seconds(2));
+  const std::set<ShardId> begun = BeginLostAnew(&cluster);
+  // Its first report comes before it knows.
+  cluster.Start(NodeId(2));
+  while (cluster.shards[0].members.learners.empty()) cluster.Step();
+  cluster.nodes.at(NodeId(2)).voids = begun;
+  cluster.Start(NodeId(3));
+  Run(&cluster, std::chrono::minutes(1));
+  for (const auto& shard : cluster.shards) EXPECT_EQ(cluster.HealthyVoters(shard), 2U);
+  EXPECT_TRUE(cluster.last.moves.at(ShardId(0)).stuck.starts_with("node 2 keeps a void copy"));
+  cluster.nodes.at(NodeId(2)).voids.clear();
+  ASSERT_TRUE(cluster.Settle());
+  for (const auto& shard : cluster.shards) EXPECT_EQ(cluster.HealthyVoters(shard), 3U);
   ExpectNothingWrong(cluster);
 }
 

@@ -302,8 +302,8 @@ Status CheckWhole(Client& client, std::uint32_t shard, milliseconds timeout) {
     return {Code::kConditionFailed,
             "of the " + std::to_string(wanted) + " copies that the cluster wants of it, " +
                 std::to_string(whole) +
-                " are whole (wait until the others are; where no other "
-                "node can take them, --accept-loss deletes what is void before that)"};
+                " are whole (wait until the others are; where the shard waits for this very node, "
+                "or no other can take them, --accept-loss deletes what is void before that)"};
   }
   return {Code::kConditionFailed, "the meta group does not know the shard (try again)"};
 }
