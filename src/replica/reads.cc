@@ -120,8 +120,18 @@ ReadTime Replica::TimeOf(const Request& read, MonotonicTime now) {
   return time;
 }
 
+ShardTime Replica::ReadClock(MonotonicTime now) {
+  TimeOfDay day = host_->ReadTimeOfDay(now);
+  // [expiry.primary-clock]: who was begun anew alone may have nobody left to hear.
+  if (day.at_least == ShardTime() && raft_.epoch() > 0 && raft_.serving() &&
+      raft_.members().voters.size() == 1) {
+    day.at_least = day.at_most;
+  }
+  return clock_.Read(now, day);
+}
+
 ReadTime Replica::TimeAt(MonotonicTime now) {
-  return {shard_time_, clock_.Read(now, host_->ReadTimeOfDay(now))};
+  return {shard_time_, ReadClock(now)};
 }
 
 // [expiry.read]: another may lead next, whose clock is behind. What has expired in an answer must
@@ -157,7 +167,7 @@ void Replica::NoticeEnds(MonotonicTime now) {
                      raft_.applied() == raft_.log().last_index();
   const ShardTime end = data_->next_end();
   if (!rests || end <= shard_time_ || Room() == storage::DiskRoom::kExhausted) return;
-  if (clock_.Read(now, host_->ReadTimeOfDay(now)) >= end && ProposeTime(now)) host_->Wake(this);
+  if (ReadClock(now) >= end && ProposeTime(now)) host_->Wake(this);
 }
 
 void Replica::MoveTime(MonotonicTime now) {

@@ -302,6 +302,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void AnswerNow(Request request, MonotonicTime now);
   void AnswerInPool(Request request);
   [[nodiscard]] ReadTime TimeAt(MonotonicTime now);
+  [[nodiscard]] ShardTime ReadClock(MonotonicTime now);
   [[nodiscard]] ReadTime TimeOf(const Request& read, MonotonicTime now);
   /// Memory gave no answer to the read: by an error, or, where `status` is ok, by ReadTime.
   void OnUnanswered(Request read, const Status& status);

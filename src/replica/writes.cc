@@ -135,7 +135,7 @@ storage::DiskRoom Replica::Room() const {
 
 void Replica::StampTime(MonotonicTime now, wire::Command* command) {
   command->level = features::kExpiry;
-  command->shard_time = clock_.Read(now, host_->ReadTimeOfDay(now));
+  command->shard_time = ReadClock(now);
 }
 
 wire::Command Replica::StampedCommand(MonotonicTime now) {

@@ -105,7 +105,9 @@ TEST_F(Recovery, FromOneNodeOfThree) {
         EXPECT_EQ(refused.status().code(), Code::kConditionFailed);
       }
     }
+    ASSERT_TRUE(client.Put("lock", "x", {.ttl = seconds(3)}).ok());
   }
+  const auto lock_ends = std::chrono::steady_clock::now() + seconds(3);
   EXPECT_EQ(RecoverMeta(1, false).first, 1) << "the node runs";
 
   // Two nodes are lost, and node 3's disk turns up again later.
@@ -126,6 +128,7 @@ TEST_F(Recovery, FromOneNodeOfThree) {
   EXPECT_THAT(done, HasSubstr("the copies on nodes 2, 3"));
   EXPECT_EQ(RecoverMeta(1, false).first, 1) << "it is done already";
 
+  std::this_thread::sleep_until(lock_ends);
   cluster_.Start(1);
   Client client = cluster_.Connect();
   ASSERT_TRUE(Eventually(seconds(30), [&] {
@@ -142,6 +145,8 @@ TEST_F(Recovery, FromOneNodeOfThree) {
   const Said all = Ctl({"recover", "--all-lost", "--yes"});
   EXPECT_EQ(all.code, 0) << all.out << all.err;
   ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.Serves(client); }));
+  // [expiry.primary-clock]: a time that lagged would jump when the next node joins.
+  EXPECT_EQ(client.Get("lock").status().code(), Code::kNotFound);
   ExpectAll(client);
   auto put = client.Put("after", "x", {.timeout = seconds(20)});
   ASSERT_TRUE(put.ok()) << put.status().ToString();
