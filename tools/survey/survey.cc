@@ -44,12 +44,9 @@ class Replicas {
 
 ShardReport SumUpShard(std::uint32_t id, const ShardView& view, const Replicas& replicas) {
   ShardReport shard{.id = id};
-  for (std::uint32_t node : view.replicas) {
-    ShardReplica& replica = shard.replicas.emplace_back();
-    replica.node = node;
+  const auto count = [&](std::uint32_t node) {
     const ReplicaView* found = replicas.Find(node, id);
-    if (found == nullptr) continue;
-    replica.view = *found;
+    if (found == nullptr) return found;
     shard.commit = std::max(shard.commit, found->commit);
     // An old primary may still believe in itself: the highest term counts.
     if (found->serving && found->term >= shard.term) shard.primary = node;
@@ -57,7 +54,14 @@ ShardReport SumUpShard(std::uint32_t id, const ShardView& view, const Replicas& 
       shard.term = found->term;
       if (!found->serving) shard.primary = 0;
     }
+    return found;
+  };
+  for (std::uint32_t node : view.replicas) {
+    ShardReplica& replica = shard.replicas.emplace_back();
+    replica.node = node;
+    if (const ReplicaView* found = count(node)) replica.view = *found;
   }
+  for (std::uint32_t node : view.moving_to) count(node);  // One of them may lead already.
   return shard;
 }
 

@@ -33,6 +33,13 @@ TEST(Survey, CountsTheShardsOfADeadNodeAsWithoutPrimary) {
   EXPECT_EQ(MissingPrimaries(survey), "2 of 4 shards have no primary: 0, 2; node 1 is down");
 }
 
+// As of a shard that was begun anew from a move's learner.
+TEST(Survey, FindsAPrimaryWhereTheShardMovesTo) {
+  ClusterView map = SampleMap();
+  map.shards[0].moving_to = std::exchange(map.shards[0].replicas, {2, 3});
+  EXPECT_EQ(SumUp(map, SampleReports()).shards[0].primary, 1U);
+}
+
 TEST(Survey, NeedsAPrimaryThatServes) {
   std::vector<NodeReport> reports = SampleReports();
   reports[0].status->replicas[0].serving = false;
