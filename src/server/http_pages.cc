@@ -108,9 +108,11 @@ void HttpPages::Answer(const net::HttpRequest& request, const Access& access,
     if (!who.ok()) return reply(Refusal(who.status()));
     if (AnswerDebug(request, reply)) return;
   }
+  if (request.path == "/livez") {
+    return sources_.after_all_loops([reply = std::move(reply)] { reply({.body = "ok\n"}); });
+  }
   const bool metrics = request.path == "/metrics";
-  const bool ready = request.path == "/readyz";
-  if (!metrics && !ready && request.path != "/livez") {
+  if (!metrics && request.path != "/readyz") {
     return reply(
         {.status = 404, .body = "there is no such page; these are:\n" + std::string(kIndex)});
   }
@@ -118,9 +120,8 @@ void HttpPages::Answer(const net::HttpRequest& request, const Access& access,
     const Result<std::string> who = access(auth::Right::kStatus);
     if (!who.ok()) return reply(Refusal(who.status()));
   }
-  sources_.status([this, metrics, ready, query = request.query,
+  sources_.status([this, metrics, query = request.query,
                    reply = std::move(reply)](proto::NodeStatus found) {
-    if (!metrics && !ready) return reply({.body = "ok\n"});
     auto status = std::make_shared<proto::NodeStatus>(std::move(found));
     sources_.pool->Post([this, metrics, query, reply, status] {
       if (!metrics) {

@@ -35,6 +35,8 @@ class HttpPages {
   struct Sources {
     /// Calls back once, on any thread; never where a loop of the node hangs.
     std::function<void(std::function<void(proto::NodeStatus)>)> status;
+    /// The same, at a cost that does not grow with the shards.
+    std::function<void(env::Task)> after_all_loops;
     std::function<monitor::Figures()> figures;
     /// For how long the log has waited for its disk.
     std::function<Duration()> log_stalled_for;

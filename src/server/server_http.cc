@@ -26,6 +26,14 @@ Status Server::OpenHttp() {
                      nullptr});
     node_->Handle(std::move(asked));
   };
+  sources.after_all_loops = [this](const env::Task& then) {
+    const auto left = std::make_shared<std::atomic<std::size_t>>(loops_.size());
+    for (const auto& loop : loops_) {
+      loop->Post([left, then] {
+        if (--*left == 0) then();
+      });
+    }
+  };
   sources.figures = [this] { return Figures(); };
   sources.log_stalled_for = [this] { return log_->stalled_for(); };
   sources.store_text = [this](std::optional<ShardId> shard) { return shards_->Describe(shard); };
