@@ -87,7 +87,9 @@ void Engine::OnSuccess(Call* call, Result<proto::Response>&& answer) {
   Node* node = call->asked;
   if (answer->has_map()) {
     const MapVersion before = routing_.map().version;
-    if (Status taken = routing_.Adopt(answer->map()); !taken.ok()) {
+    const bool is_left_out =
+        call->request.get_map().newer_than() != 0 && answer->map().version() == 0;
+    if (Status taken = is_left_out ? Status() : routing_.Adopt(answer->map()); !taken.ok()) {
       call->last_error = {taken.code(), node->Name() + ": " + taken.message()};
       nodes_.Misled(node, call->last_error);
       return Ask(call);

@@ -319,7 +319,9 @@ void Engine::RefreshMap() {
   auto call = std::make_unique<Call>();
   call->target = Call::Target::kAnyNode;
   call->one_round = true;
-  call->request.mutable_get_map();
+  proto::GetMap* get = call->request.mutable_get_map();
+  // Now and then the same map again: its hints may name a primary that is not where it is placed.
+  if (maps_in_vain_ != kMapsInVainMax - 1) get->set_newer_than(routing_.map().version.value());
   call->timeout = tuning_.housekeeping_timeout;
   call->deadline = now + call->timeout;
   call->done = [this](const Result<proto::Response>& /*taken in by OnSuccess*/) {

@@ -13,7 +13,7 @@ std::string Node::Name() const {
 Nodes::Nodes(env::Loop& loop, Dialer& dialer, const Tuning& tuning, Random random)
     : loop_(loop), dialer_(dialer), tuning_(tuning), random_(random) {
   // A node answers it from memory, whatever its shards and disk are doing.
-  probe_request_.mutable_get_map()->set_ping(true);
+  probe_request_.mutable_get_map()->set_newer_than(UINT64_MAX);
   probe_request_.set_timeout_ms(static_cast<std::uint32_t>(
       std::chrono::ceil<std::chrono::milliseconds>(tuning.probe.most).count()));
 }

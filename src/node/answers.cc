@@ -99,8 +99,9 @@ Part BusiestOf(ShardLoop& loop, std::size_t count) {
 proto::Response Node::AnswerMap(const proto::GetMap& asked) const {
   proto::Response response;
   proto::ClusterMap* answer = response.mutable_map();
-  if (asked.ping()) return response;
-  wire::EncodeMap(*map(), answer);
+  const MapHolder::Map known = map();
+  if (known->version <= MapVersion(asked.newer_than())) return response;
+  wire::EncodeMap(*known, answer);
   // Clients have no use for who was here once.
   auto* nodes = answer->mutable_nodes();
   nodes->erase(

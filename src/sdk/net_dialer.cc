@@ -18,7 +18,7 @@ class NetDialer::Link {
  public:
   Link(NetDialer& dialer, const std::string& address)
       : dialer_(dialer), number_(++dialer.links_made_), address_(net::ParseAddress(address)) {
-    ping_.mutable_get_map()->set_ping(true);
+    ping_.mutable_get_map()->set_newer_than(UINT64_MAX);
     ping_.set_timeout_ms(1000);
     if (address_.ok()) MakeChannel();
   }

@@ -46,7 +46,7 @@ PeerFinder::~PeerFinder() {
 // What it answers does not matter: its hello says who it is.
 void PeerFinder::Ask(Place* place) {
   proto::Request request;
-  request.mutable_get_map()->set_ping(true);
+  request.mutable_get_map()->set_newer_than(UINT64_MAX);
   request.set_timeout_ms(1000);
   place->channel->Call(request,
                        [this, place, alive = std::weak_ptr(alive_)](const auto& /*answer*/) {

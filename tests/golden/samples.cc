@@ -967,8 +967,8 @@ std::vector<Sample> AddedAgainToLevelFive() {
 std::vector<Sample> AddedLastToLevelFive() {
   std::vector<Sample> samples;
   proto::Request request;
-  request.mutable_get_map()->set_ping(true);
-  Add(&samples, "request/get_map/ping", request);
+  request.mutable_get_map()->set_newer_than(7);
+  Add(&samples, "request/get_map/newer_than", request);
   return samples;
 }
 

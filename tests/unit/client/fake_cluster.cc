@@ -159,7 +159,7 @@ proto::Response FakeCluster::Error(Code code, const std::string& message, Effect
 proto::Response FakeCluster::Serve(std::uint32_t node, const proto::Request& request) {
   if (request.has_get_map()) {
     proto::Response response = Map();
-    if (request.get_map().ping()) response.mutable_map()->Clear();
+    if (map_version <= request.get_map().newer_than()) response.mutable_map()->Clear();
     return response;
   }
   if (request.has_get_node_status()) {

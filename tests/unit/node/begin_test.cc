@@ -136,5 +136,20 @@ TEST_F(BeginTest, SaysWhatItWaitsForUntilItsReplicasAreLoaded) {
   EXPECT_THAT(lines_, testing::Not(testing::Contains("serving")));
 }
 
+// Thousands of clients ask again and again while one shard has no primary.
+TEST_F(BeginTest, AClientThatHasTheMapIsNotSentIt) {
+  Start();
+  const auto shards_sent = [this](std::uint64_t newer_than) {
+    int shards = -1;
+    std::vector<Incoming> requests(1);
+    requests[0].request.mutable_get_map()->set_newer_than(newer_than);
+    requests[0].reply = [&](const proto::Response& answer) { shards = answer.map().shards_size(); };
+    process_->node->Handle(std::move(requests));
+    return shards;
+  };
+  EXPECT_EQ(shards_sent(0), kShards);
+  EXPECT_EQ(shards_sent(ring::kFirstMapVersion.value()), 0);
+}
+
 }  // namespace
 }  // namespace ringfort::node
