@@ -47,6 +47,13 @@ class AddressesTest : public testing::Test {
              return node.address == cluster_.address(node.id);
            });
   }
+  std::vector<std::string> WithNewAddresses(std::vector<std::string> moved, std::size_t count) {
+    while (moved.size() < count) {
+      const std::string address = cluster_.NewAddress();
+      if (std::ranges::find(moved, address) == moved.end()) moved.push_back(address);
+    }
+    return moved;
+  }
   void StopAll(std::uint32_t nodes) {
     for (std::uint32_t node = 1; node <= nodes; ++node) cluster_.Kill(node);
   }
@@ -61,11 +68,7 @@ class AddressesTest : public testing::Test {
 
 TEST_F(AddressesTest, AllNodesMoveAtOnce) {
   StartWithAFourth();
-  std::vector<std::string> moved;
-  while (moved.size() < 4) {
-    const std::string address = cluster_.NewAddress();
-    if (std::ranges::find(moved, address) == moved.end()) moved.push_back(address);
-  }
+  std::vector<std::string> moved = WithNewAddresses({}, 4);
   ClientOptions options{.seeds = moved, .timeout = seconds(30)};
   for (std::uint32_t node = 1; node <= 4; ++node) options.seeds.push_back(cluster_.address(node));
   auto sleeper = Client::Connect(options);
@@ -84,7 +87,7 @@ TEST_F(AddressesTest, AllNodesMoveAtOnce) {
 
   // Now each is where the map has another.
   StopAll(4);
-  std::ranges::rotate(moved, moved.begin() + 1);
+  std::rotate(moved.begin(), moved.begin() + 1, moved.end());
   cluster_.Move(moved);
   cluster_.StartAll();
   const auto put = sleeper->Put("k", "w", {.timeout = seconds(30)});
@@ -114,12 +117,7 @@ TEST_F(AddressesTest, ANodeThatWasDownWhileAllOthersMovedFindsThem) {
   Client before = cluster_.Connect();
   ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(before); }));
   StopAll(kConfigured);
-  std::vector<std::string> moved = {cluster_.address(1)};
-  while (moved.size() < kConfigured) {
-    const std::string address = cluster_.NewAddress();
-    if (std::ranges::find(moved, address) == moved.end()) moved.push_back(address);
-  }
-  cluster_.Move(moved);
+  cluster_.Move(WithNewAddresses({cluster_.address(1)}, kConfigured));
   for (const std::uint32_t node : {2U, 3U}) cluster_.Start(node);
   Client client = cluster_.Connect();
   ASSERT_TRUE(Eventually(seconds(30), [&] { return MapIsRight(client, kConfigured); }));
