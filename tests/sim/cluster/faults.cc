@@ -183,7 +183,7 @@ const std::vector<Faults::Fault>& Faults::All() {
       {"slow_disk", 2, &Faults::SlowDisk}, {"fail_disk", 1, &Faults::FailDisk},
       {"hang_loop", 2, &Faults::HangLoop}, {"betray", 12, &Faults::Betray},
       {"echo", 3, &Faults::Echo},          {"doze", 3, &Faults::Doze},
-      {"doubt", 2, &Faults::Doubt},
+      {"doubt", 2, &Faults::Doubt},        {"stutter", 0, &Faults::Stutter},
   };
   return all;
 }
@@ -282,6 +282,20 @@ void Faults::Freeze() {
 
 void Faults::HangLoop() {
   Any().HangLoop(Between(random_, 20ms, random_.OneIn(2) ? 600ms : 2s));
+}
+
+void Faults::Stutter() {
+  SimulatedNode& gone = Any();
+  if (!gone.running()) return;
+  gone.Kill(Unsynced::kKept);
+  Start(&gone, 500ms);
+  for (const auto& node : *nodes_) {
+    const Duration pause = Between(random_, 10ms, 40ms);
+    for (Duration at = 50ms; at < 500ms; at += pause) {
+      events_->After(at, nullptr, "stutter",
+                     [node = node.get(), pause] { node->HangLoop(pause - 1ms); });
+    }
+  }
 }
 
 void Faults::Cut() {

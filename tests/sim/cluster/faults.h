@@ -34,6 +34,7 @@ class Faults {
  private:
   struct Fault {
     const char* name;
+    /// 0: it happens only by StartOnly.
     std::uint64_t weight;
     void (Faults::*happen)();
   };
@@ -83,6 +84,9 @@ class Faults {
   /// And one more: a loop hangs just until its shards have been given up, and turns again while its
   /// lease stands; what the new primary tells it is late.
   void Doze();
+  /// A node ends while the others' loops turn only now and then: reads and the first commit of a
+  /// new primary fall into one turn [lease.read-applied].
+  void Stutter();
   [[nodiscard]] bool HasDamage() const;
   [[nodiscard]] Unsynced AnyFate();
   /// How long nobody hears a node: in [least, most], or until others have taken its place.
