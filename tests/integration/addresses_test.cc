@@ -8,7 +8,6 @@
 #include <fstream>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "tests/integration/local_cluster.h"
@@ -121,7 +120,12 @@ TEST_F(AddressesTest, ANodeThatWasDownWhileAllOthersMovedFindsThem) {
   for (const std::uint32_t node : {2U, 3U}) cluster_.Start(node);
   Client client = cluster_.Connect();
   ASSERT_TRUE(Eventually(seconds(30), [&] { return MapIsRight(client, kConfigured); }));
-  std::this_thread::sleep_for(seconds(2));  // Until both have that map.
+  ASSERT_TRUE(Eventually(seconds(30), [&] {
+    const auto state = client.ClusterState({.timeout = seconds(2)});
+    return state.ok() && std::ranges::all_of(state->nodes, [&](const NodeSummaryView& node) {
+             return node.node.id == 1 || node.map_version == state->map_version;
+           });
+  })) << "both have that map";
   cluster_.Start(1);
   EXPECT_TRUE(Eventually(seconds(20), [&] { return cluster_.CaughtUp(client); }))
       << cluster_.Output(1);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <vector>
 
 #include "base/check.h"
 #include "tests/unit/meta/pretend_cluster.h"
@@ -26,8 +27,11 @@ class ReconcilerTest : public testing::Test {
       return event.ends_with(end);
     })) << end;
   }
-  /// Each shard without a primary, from a copy that is left.
-  static std::set<ShardId> BeginLostAnew(PretendCluster* cluster) {
+  /// The nodes die. Each shard that is then without a primary is begun from a copy that is left.
+  static std::set<ShardId> LoseAndBeginAnew(PretendCluster* cluster,
+                                            const std::vector<NodeId>& lost) {
+    for (const NodeId dead : lost) cluster->Kill(dead);
+    Run(cluster, std::chrono::seconds(2));
     std::set<ShardId> begun;
     for (std::uint32_t i = 0; i < cluster->shards.size(); ++i) {
       PretendCluster::Shard& shard = cluster->shards[i];
@@ -313,9 +317,7 @@ TEST_F(ReconcilerTest, ALearnerInTheShardsPlaceBecomesAVoterByAMove) {
 TEST_F(ReconcilerTest, AShardThatWasBegunAnewGetsItsCopiesBack) {
   PretendCluster cluster(5, 16, 3, 1);
   ASSERT_TRUE(cluster.Settle());
-  for (const NodeId dead : {NodeId(4), NodeId(5)}) cluster.Kill(dead);
-  Run(&cluster, std::chrono::seconds(2));
-  const std::set<ShardId> begun = BeginLostAnew(&cluster);
+  const std::set<ShardId> begun = LoseAndBeginAnew(&cluster, {NodeId(4), NodeId(5)});
   ASSERT_FALSE(begun.empty());
   ASSERT_TRUE(cluster.Settle());
   for (std::uint32_t i = 0; i < cluster.shards.size(); ++i) {
@@ -334,9 +336,7 @@ TEST_F(ReconcilerTest, AShardThatWasBegunAnewGetsItsCopiesBack) {
 TEST_F(ReconcilerTest, AShardThatWasBegunAnewTakesTheCopiesThatItCanGet) {
   PretendCluster cluster(3, 16, 3, 1);
   ASSERT_TRUE(cluster.Settle());
-  for (const NodeId dead : {NodeId(2), NodeId(3)}) cluster.Kill(dead);
-  Run(&cluster, std::chrono::seconds(2));
-  BeginLostAnew(&cluster);
+  LoseAndBeginAnew(&cluster, {NodeId(2), NodeId(3)});
   cluster.Join();
   Run(&cluster, std::chrono::minutes(10));
   for (const auto& shard : cluster.shards) EXPECT_EQ(cluster.HealthyVoters(shard), 2U);
@@ -350,12 +350,13 @@ TEST_F(ReconcilerTest, AShardThatWasBegunAnewTakesTheCopiesThatItCanGet) {
 TEST_F(ReconcilerTest, AVoidCopyDoesNotKeepAShardAtOneCopy) {
   PretendCluster cluster(3, 16, 3, 1);
   ASSERT_TRUE(cluster.Settle());
-  for (const NodeId dead : {NodeId(2), NodeId(3)}) cluster.Kill(dead);
-  Run(&cluster, std::chrono::seconds(2));
-  const std::set<ShardId> begun = BeginLostAnew(&cluster);
+  const std::set<ShardId> begun = LoseAndBeginAnew(&cluster, {NodeId(2), NodeId(3)});
   // Its first report comes before it knows.
   cluster.Start(NodeId(2));
-  while (cluster.shards[0].members.learners.empty()) cluster.Step();
+  for (int steps = 0; cluster.shards[0].members.learners.empty(); ++steps) {
+    ASSERT_LT(steps, 100) << "it is not made a learner";
+    cluster.Step();
+  }
   cluster.nodes.at(NodeId(2)).voids = begun;
   cluster.Start(NodeId(3));
   Run(&cluster, std::chrono::minutes(1));
