@@ -181,7 +181,8 @@ class Raft {
   /// Whether such a read may be answered from what is applied now, also where more is committed
   /// [lease.read-applied]. The driver tells nobody of an entry before it is applied.
   [[nodiscard]] bool MayReadApplied(MonotonicTime now) const;
-  /// A read waits on that follower: it hears of the commit index now, not with a tick.
+  /// A read waits on that follower: it hears of the commit index now, not with a tick, and also of
+  /// what is not synced here.
   void SendCommit(MonotonicTime now, ReplicaId follower);
   /// Asks for a ReadIndex round; the id comes back in Ready::reads. Only on a primary. All queued
   /// reads are forgotten when it stops being one: the driver sees that by role() and term().
@@ -298,6 +299,7 @@ class Raft {
   void Replicate(MonotonicTime now);
   void ForgetUnstored(LogIndex from);
   void ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress);
+  [[nodiscard]] LogIndex CommitToSend() const;
   void SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
                   std::vector<Entry> entries);
   void AppendAnew(MonotonicTime now, ReplicaId follower, Progress& progress);

@@ -73,11 +73,18 @@ void Raft::ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress
   if (probe) SendAppend(now, follower, progress, {});
 }
 
+// Whatever a follower is told of, reads must find here [lease.read-applied]. So it is not told of
+// what waits for the own sync, until one has asked for it (SendCommit).
+LogIndex Raft::CommitToSend() const {
+  return std::max(leading_.commit_sent, applicable());
+}
+
 void Raft::SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
                       std::vector<Entry> entries) {
   const LogIndex previous = progress.next - 1;
   const std::optional<Term> previous_term = log_.TermAt(previous);
   RF_CHECK(previous_term.has_value());
+  const LogIndex commit = CommitToSend();
   if (progress.state == Progress::State::kProbe) {
     progress.probing = true;
   } else if (!entries.empty()) {
@@ -86,11 +93,11 @@ void Raft::SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
     progress.next = entries.back().index + 1;
     progress.inflights.Add(entries.back().index, bytes);
     const bool is_write = entries.back().kind == EntryKind::kCommand;
-    if (is_write && progress.commit_sent < commit_) progress.commit_carried = true;
+    if (is_write && progress.commit_sent < commit) progress.commit_carried = true;
   }
   progress.asked_at = now;
-  progress.commit_sent = leading_.commit_sent = commit_;
-  Send(follower, AppendRequest{previous, *previous_term, commit_, std::move(entries),
+  progress.commit_sent = leading_.commit_sent = commit;
+  Send(follower, AppendRequest{previous, *previous_term, commit, std::move(entries),
                                progress.confirmation.done ? log_.last_index() : LogIndex(),
                                replicated_to_all_});
 }
@@ -174,6 +181,7 @@ void Raft::AppendAnew(MonotonicTime now, ReplicaId follower, Progress& progress)
 void Raft::SendCommit(MonotonicTime now, ReplicaId follower) {
   Progress* progress = FindProgress(follower);
   if (progress != nullptr && progress->KeepsUp() && progress->commit_sent < commit_) {
+    leading_.commit_sent = commit_;
     AppendAnew(now, follower, *progress);
   }
 }
@@ -318,7 +326,7 @@ void Raft::RetryReplication(MonotonicTime now) {
       }
     } else if (!progress.inflights.empty()) {
       if (overdue) progress.ProbeBehindInflights();
-    } else if ((progress.commit_sent < commit_ && !is_busy) || (overdue && may_have_news)) {
+    } else if ((progress.commit_sent < CommitToSend() && !is_busy) || (overdue && may_have_news)) {
       SendAppend(now, follower, progress, {});
     }
     if (progress.next <= log_.last_index() || progress.state == Progress::State::kProbe) {

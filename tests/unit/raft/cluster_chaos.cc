@@ -42,6 +42,9 @@ void Cluster::Read(NodeIndex n, std::size_t s, LogIndex shown_at_start) {
       Invariants::CheckRead(*index, shown_at_start, "by lease at node " + std::to_string(n + 1));
       shard.waiting.push_back({*index, shown_at_start});
       ++counts_.lease_reads;
+      // As if it were a follower's [lease.read-applied].
+      const ReplicaId asker = nodes_[random_.Below(nodes_.size())].shards[s].self;
+      if (random_.OneIn(4)) raft.SendCommit(now, asker);
       return;
     }
     if (shard.queued_in != raft.term()) shard.queued.clear();

@@ -44,9 +44,9 @@ class Primary : public testing::Test {
     EXPECT_GT(world_.replica().raft().commit(), world_.replica().raft().applicable());
     return put;
   }
-  /// The next write takes the commit index to the followers.
+  /// A follower asks for the commit index, for a read of its own.
   void TellCommit() {
-    AskPut("b", "1");
+    world_.replica().OnReadIndexRequest(NodeId(2), proto::ReadIndexRequest());
     world_.RunReadyPasses();
   }
   void Lease() {
@@ -429,6 +429,24 @@ TEST_F(Primary, AReadDoesNotWaitForAWriteThatNobodyCanHaveSeen) {
   EXPECT_EQ(put->calls, 0);
   ASSERT_EQ(read->calls, 1);
   EXPECT_FALSE(read->response.got().entries(0).found());
+}
+
+TEST_F(Primary, FollowersHearOfACommitOnlyWhenItIsSyncedHere) {
+  PutOnFollowersOnly();
+  const LogIndex synced = world_.replica().raft().applicable();
+  static_cast<void>(world_.TakeMessages());
+  AskPut("b", "1");
+  world_.RunReadyPasses();
+  EXPECT_EQ(world_.Take<raft::AppendRequest>().at(0).commit, synced);
+  Lease();
+  const auto read = world_.Ask(GetRequest("a"));
+  world_.RunReadyPasses();
+  EXPECT_EQ(read->calls, 1);
+
+  world_.Settle();
+  AskPut("c", "1");
+  world_.RunReadyPasses();
+  EXPECT_EQ(world_.Take<raft::AppendRequest>().at(0).commit, synced + 1);
 }
 
 TEST_F(Primary, AReadWaitsUntilItsIndexIsApplied) {
