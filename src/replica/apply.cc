@@ -19,7 +19,11 @@ constexpr Duration kPassMax = std::chrono::milliseconds(5);
 // An entry from here on is applied in the pool: its value is copied several times, and requests for
 // other shards wait for the loop.
 constexpr std::size_t kLargeEntryBytes = 64U << 10;
-// So many committed entries do not wait for a follower's next tick.
+// A follower applies so often, in a turn that it has anyway. A tick comes to all followers of a
+// loop at once: it is only for those that have had no turn for a while (decision 0011).
+constexpr Duration kApplyInterval = std::chrono::milliseconds(20);
+constexpr Duration kQuietBeforeTick = kApplyInterval / 2;
+// So many committed entries do not wait for that.
 constexpr std::uint64_t kEntriesLaterMax = 64;
 
 bool IsLarge(const raft::Entry& entry) {
@@ -120,11 +124,17 @@ bool Replica::AppliesLate() {
   return raft_.applied() < due && !apply_blocked_ && raft_.MayVote();
 }
 
-void Replica::ApplyCommitted() {
-  if (MayApplyLater()) return;
+void Replica::TickApply(MonotonicTime now) {
+  if (CanApply() && now >= turned_at_ + kQuietBeforeTick) apply_due_ = true;
+}
+
+void Replica::ApplyCommitted(MonotonicTime turn_began) {
+  turned_at_ = turn_began;
+  if (MayApplyLater() && turn_began < applied_at_ + kApplyInterval) return;
   apply_due_ = false;
   if (raft_.commit() == raft_.applied()) return;
   const MonotonicTime now = host_->Now();
+  if (CanApply()) applied_at_ = now;
   const MonotonicTime end = now + kPassMax;
   if (!applying_in_pool_) writes_.OnCommitted(now);
   for (int piece = 0; piece < kPiecesPerPass; ++piece) {

@@ -141,7 +141,7 @@ void Replica::Tick(MonotonicTime now) {
   } else {
     commit_watch_.Forget();
   }
-  apply_due_ = apply_due_ || CanApply();
+  TickApply(now);
   // They waited for a transfer that may be over, or for an answer that may never come.
   if (writes_.has_unproposed() || reads_.Has(ReadQueue::Wait::kTime) ||
       reads_.Has(ReadQueue::Wait::kAgeProof)) {
@@ -255,7 +255,7 @@ MonotonicTime Replica::ReadyPass(MonotonicTime now, Effects* effects) {
   do {
     PublishFollows();
     while (raft_.HasReady()) CarryOut(raft_.TakeReady(now), now, effects);
-    ApplyCommitted();
+    ApplyCommitted(now);
     PublishRole(now);
     PublishFollows();
   } while (raft_.HasReady());

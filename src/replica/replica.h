@@ -343,7 +343,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void StampTime(MonotonicTime now, wire::Command* command);
 
   // apply.cc: the state machine.
-  void ApplyCommitted();
+  void TickApply(MonotonicTime now);
+  void ApplyCommitted(MonotonicTime turn_began);
   [[nodiscard]] bool CanApply() const {
     return raft_.applicable() > raft_.applied() && !applying_in_pool_ && !apply_blocked_;
   }
@@ -466,7 +467,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// What the snapshot that was offered last takes, and whether there was no room for it.
   std::uint64_t repair_bytes_ = 0;
   bool no_room_for_repair_ = false;
-  /// A tick has come since entries were applied.
+  MonotonicTime applied_at_ = kNever;
+  MonotonicTime turned_at_ = kNever;
+  /// A tick has found entries that no turn is about to apply.
   bool apply_due_ = false;
   bool stopped_ = false;
   MonotonicTime requests_expired_at_ = kNever;

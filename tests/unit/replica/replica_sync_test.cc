@@ -27,7 +27,7 @@ class Follower : public testing::Test {
   Follower() : follower_({.node = 2}) {}
 
   std::vector<raft::AppendReply> Replies() { return follower_.Take<raft::AppendReply>(); }
-  /// A follower applies with its ticks.
+  /// A quiet follower applies with its ticks.
   LogIndex Applied() {
     follower_.Pass(milliseconds(20));
     return follower_.replica().data()->applied().index;
@@ -65,6 +65,26 @@ TEST_F(Follower, AcknowledgesAndAppliesOnlyWhatIsSynced) {
   ASSERT_EQ(second.size(), 1U);
   EXPECT_EQ(second[0].match, LogIndex(2));
   EXPECT_EQ(Applied(), LogIndex(2));
+}
+
+// Ticks come to all shards at once, and gets waited while all of them applied.
+TEST_F(Follower, WhoIsWrittenAllTheTimeAppliesBatchesInItsOwnTurns) {
+  const auto applied = [this] { return follower_.replica().data()->applied().index; };
+  std::uint64_t batches = 0;
+  for (std::uint64_t last = 0; last < 100; ++last) {
+    const LogIndex before = applied();
+    follower_.Move(milliseconds(3));
+    follower_.replica().Tick(follower_.Now());
+    follower_.Settle();
+    ASSERT_EQ(applied(), before) << "a tick has applied";
+    follower_.Hear(1, Term(1), Append(last, {EntryOf(LogIndex(last + 1), OpenSession())}, last));
+    follower_.Settle();
+    if (applied() != before) ++batches;
+  }
+  EXPECT_EQ(batches, 15U);
+  follower_.Hear(1, Term(1), Append(100, {}, 100));
+  follower_.Pass(milliseconds(20));
+  EXPECT_EQ(applied(), LogIndex(100)) << "the last ones are left to a tick";
 }
 
 // The role went back to such a replica, and the shard served nobody until it had applied its log.
