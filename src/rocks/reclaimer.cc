@@ -73,13 +73,15 @@ std::uint64_t Reclaimer::Run(storage::DiskRoom room) {
     return tables.expired;
   }
 
-  // A merge knows only the tombstones and the time that are in files [expiry.flushed-time].
+  // A merge knows only the writes and the time that are in files [expiry.flushed-time].
   const bool has_expired = tables.expired > 0 || count->expired_bytes > 0;
   const RocksShard::Unflushed counted = shard.unflushed();
-  const bool is_flushed =
+  const bool may_merge =
       counted.deletes == 0 && !counted.is_flushing && (!has_expired || flushed_time == now);
-  const bool all =
-      (is_flushed || Flush(counted.bytes, *count)) && MergeAll(count->live_bytes, has_expired);
+  const bool is_flushed = (may_merge && counted.bytes == 0) || Flush(counted.bytes, *count);
+  // What is overwritten in memory only is written once more: then the count bounds nothing.
+  const bool all = (is_flushed || may_merge) &&
+                   MergeAll(is_flushed ? count->live_bytes : kAnyBytes, has_expired);
   if (!was_hindered_) in_vain_at_ = moment;
   return all ? 0 : tables.expired;
 }

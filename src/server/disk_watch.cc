@@ -36,8 +36,9 @@ void DiskWatch::Look() {
     if (::statvfs(disk.dir.c_str(), &found) != 0) continue;
     disk.space = {found.f_blocks * found.f_frsize, found.f_bavail * found.f_frsize};
     disk.by_bytes = storage::JudgeRoom(disk.space, reserve_bytes_, disk.by_bytes);
-    // File systems that do not count inodes say 0.
-    if (found.f_favail > 0) JudgeInodes({found.f_files, found.f_favail}, &disk);
+    // File systems that do not count inodes say 0, and never anything else.
+    disk.counts_inodes = disk.counts_inodes || found.f_favail > 0;
+    if (disk.counts_inodes) JudgeInodes({found.f_files, found.f_favail}, &disk);
     // What no file can be made for, nobody may take.
     if (disk.by_inodes > disk.by_bytes) disk.space.free_bytes = 0;
   }

@@ -34,6 +34,7 @@ class DiskWatch {
     storage::DiskRoom by_bytes = storage::DiskRoom::kEnough;
     storage::DiskRoom by_inodes = storage::DiskRoom::kEnough;
     storage::DiskSpace space;
+    bool counts_inodes = false;
 
     [[nodiscard]] storage::DiskRoom room() const { return std::max(by_bytes, by_inodes); }
   };

@@ -39,6 +39,9 @@ Status SaveBlob(const std::string& path, std::string_view bytes) {
   if (!directory.ok()) return directory.status();
   const std::string name = target.filename().string();
   const std::string temporary = name + ".new";
+  // If the last call ended before its last sync, the disk may still have the good file under this
+  // name.
+  if (Status status = (*directory)->Sync(); !status.ok()) return status;
   // Written over what the last call replaced: that takes no room, so it works on a full disk too.
   Result<File> file = File::Open((*directory)->PathOf(temporary), /*writable=*/true);
   if (!file.ok()) file = File::Create((*directory)->PathOf(temporary));

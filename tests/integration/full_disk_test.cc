@@ -243,6 +243,8 @@ TEST_F(FullDisk, WithoutInodes) {
   ExpectReads();
   EXPECT_TRUE(cluster_->Says(1, "df -i")) << cluster_->Output(1);
   limit_inodes(10'000, DiskRoom::kEnough);
+  limit_inodes(0, DiskRoom::kExhausted);  // Between two looks.
+  limit_inodes(10'000, DiskRoom::kEnough);
   EXPECT_TRUE(AllPutsWork());
 }
 

@@ -128,6 +128,17 @@ TEST_F(DeletedEntries, ThatAreFewAndLargeAreFoundOnAFullDisk) {
   EXPECT_TRUE(ShrinksTo(200'000));
 }
 
+// The merge asked for room for the small values, and wrote all the large ones again.
+TEST_F(DeletedEntries, ThatWereOverwrittenInMemoryAreNotMergedAsLiveOnes) {
+  Put(0, 8000);
+  Flush();
+  Delete(0, 1);
+  Flush();
+  Put(1, 8000, 10);
+  store_->Reclaim(storage::DiskRoom::kFull);
+  EXPECT_TRUE(ShrinksTo(1'000'000));
+}
+
 // Debian's RocksDB asserts that two merges do not cross.
 TEST_F(DeletedEntries, AreReclaimedBesideWritesAndTheMergesOfRocksDb) {
   constexpr std::uint64_t kKeys = 3000;
