@@ -15,6 +15,8 @@ constexpr std::size_t kShareFlushedPerRound = 8;
 // Rounds of a full log follow on one another ten times as fast. A shard that still holds it back
 // after a flush will hardly gain by another one at once.
 constexpr int kRoundsPerFlush = 10;
+// The entries of a shard that is written all the time are read in vain.
+constexpr int kRewritesPerFlush = 3;
 constexpr std::uint64_t kLooksPerRoundMax = 64;
 
 }  // namespace
@@ -38,8 +40,9 @@ void LogCompactor::Start(Collect collect, CountWork count_work, OnStuck on_stuck
 
 void LogCompactor::Look() {
   if (stopped_) return;
-  const std::size_t bytes = log_->usage().bytes;
-  if (bytes <= options_.log_bytes_max) rewritten_bytes_ = 0;
+  const storage::LogStore::Usage usage = log_->usage();
+  const std::size_t bytes = usage.bytes;
+  if (bytes <= options_.log_bytes_max) relocated_before_ = usage.relocated_bytes;
   const Duration pause =
       bytes > options_.log_bytes_max ? options_.interval / kRoundsPerFlush : options_.interval;
   auto again = [this, pause] { control_->RunAt(control_->Now() + pause, [this] { Look(); }); };
@@ -74,10 +77,11 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   const storage::LogStore::Usage usage = log_->usage();
   const bool full = usage.bytes > options_.log_bytes_max;
   if (!full) said_at_bytes_ = 0;
+  rewritten_bytes_ = usage.relocated_bytes - relocated_before_;
   std::set<ShardId> holders;
   if (full) holders.insert(usage.oldest.begin(), usage.oldest.end());
-  if (Status status = WriteAgainWithoutReplica(holders, shards, usage.bytes); !status.ok())
-    return status;
+  SayWhoHolds(holders, shards, usage.bytes);
+  if (Status status = WriteAgainWithoutReplica(holders, shards); !status.ok()) return status;
   const std::size_t flushes_max = std::max(kFlushesPerRound, shards.size() / kShareFlushedPerRound);
   std::size_t flushes = 0;
   std::map<ShardId, int> before = std::exchange(pressed_, {});
@@ -86,8 +90,8 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
     if (pressed) {
       int& rounds = pressed_[kept.shard] = before[kept.shard];
       if (rounds % kRoundsPerFlush != 0) {
-        ++rounds;
-        if (Status status = WriteAgain(kept.shard); !status.ok()) return status;
+        const bool tries = rounds++ % kRoundsPerFlush <= kRewritesPerFlush;
+        if (Status status = tries ? WriteAgain(kept.shard) : Status(); !status.ok()) return status;
       } else if (flushes < flushes_max) {
         ++rounds;
         ++flushes;
@@ -118,16 +122,20 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   return Status::Ok();
 }
 
-Status LogCompactor::WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards,
-                                              std::size_t log_bytes) {
+void LogCompactor::SayWhoHolds(const std::set<ShardId>& holders, const Shards& shards,
+                               std::size_t log_bytes) {
+  if (holders.empty() || log_bytes <= 2 * std::max(options_.log_bytes_max, said_at_bytes_)) return;
+  said_at_bytes_ = log_bytes;
+  const ShardId shard = *holders.begin();
+  const bool is_void = std::ranges::find(shards, shard, &Kept::shard) == shards.end();
+  say_("the log has grown to " + std::to_string(log_bytes >> 20) +
+       " MiB: " + (is_void ? "a void copy" : "the replica") + " of shard " +
+       std::to_string(shard.value()) + " keeps its oldest segment (see ringfortctl doctor)");
+}
+
+Status LogCompactor::WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards) {
   for (const Kept& kept : shards) holders.erase(kept.shard);
   for (const ShardId shard : holders) {
-    if (log_bytes > 2 * std::max(options_.log_bytes_max, said_at_bytes_)) {
-      said_at_bytes_ = log_bytes;
-      say_("the log has grown to " + std::to_string(log_bytes >> 20) +
-           " MiB: a void copy of shard " + std::to_string(shard.value()) +
-           " keeps its oldest segment (see ringfortctl doctor)");
-    }
     const std::size_t before = rewritten_bytes_;
     if (Status status = WriteAgain(shard); !status.ok()) return status;
     if (rewritten_bytes_ == before) control_->Post([this, shard] { on_stuck_(shard); });

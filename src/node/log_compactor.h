@@ -64,9 +64,10 @@ class LogCompactor {
   bool IsRoundDue(std::size_t bytes);
   /// On the pool.
   Status FlushAndCompact(const Shards& shards);
+  /// Each time that the log has doubled beyond its budget.
+  void SayWhoHolds(const std::set<ShardId>& holders, const Shards& shards, std::size_t log_bytes);
   /// No replica cuts the log of a copy that is void.
-  Status WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards,
-                                  std::size_t log_bytes);
+  Status WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards);
   /// What a flush did not free.
   Status WriteAgain(ShardId shard);
 
@@ -87,7 +88,9 @@ class LogCompactor {
   /// For how many rounds each shard was flushed or written again while it held the oldest segment
   /// of a full log.
   std::map<ShardId, int> pressed_;
-  /// What was written again since the log was last within its budget.
+  /// Usage::relocated_bytes when the log was last within its budget.
+  std::size_t relocated_before_ = 0;
+  /// What was written again since then, with what this round has asked for.
   std::size_t rewritten_bytes_ = 0;
   /// The size of the log when it was last said who keeps it so large.
   std::size_t said_at_bytes_ = 0;

@@ -104,7 +104,9 @@ void MemoryLogStore::ApplyTo(Shards* shards, const Batch& batch) {
     if (found == shards->end()) continue;
     for (StoredEntry& stored : found->second.entries) {
       stored.batch = batch.number;
-      if (shards == &seen_) Count(batch, stored.entry);
+      if (shards != &seen_) continue;
+      Count(batch, stored.entry);
+      relocated_bytes_ += stored.entry.size_bytes();
     }
   }
   for (const Work& work : batch.works) {
@@ -189,6 +191,7 @@ Result<std::size_t> MemoryLogStore::Relocate(ShardId shard) {
 
 storage::LogStore::Usage MemoryLogStore::usage() const {
   Usage usage;
+  usage.relocated_bytes = relocated_bytes_;
   const std::uint64_t newest = next_batch_ / kSegmentBatches;
   std::uint64_t oldest = newest;
   for (const auto& [id, shard] : seen_) {

@@ -149,6 +149,7 @@ class MemoryLogStore final : public storage::LogStore {
   std::unique_ptr<Batch> in_flight_;
   MonotonicTime in_flight_since_ = kNever;
   std::uint64_t next_batch_ = 1;
+  std::size_t relocated_bytes_ = 0;
   /// What was written to each segment, in bytes of entries.
   std::map<std::uint64_t, std::size_t> segment_bytes_;
   /// Dies with the process: a task of before a crash finds it gone.

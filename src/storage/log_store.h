@@ -107,6 +107,8 @@ class LogStore {
   struct Usage {
     std::size_t bytes = 0;
     std::vector<ShardId> oldest;
+    /// What Relocate has really written since the log was opened.
+    std::size_t relocated_bytes = 0;
   };
   [[nodiscard]] virtual Usage usage() const = 0;
 

@@ -260,6 +260,7 @@ Result<std::vector<raft::Entry>> Wal::Read(ShardId shard, LogIndex first, LogInd
 storage::LogStore::Usage Wal::usage() const {
   const std::lock_guard lock(state_mutex_);
   Usage usage;
+  usage.relocated_bytes = bytes_relocated_;
   for (const auto& [sequence, segment] : segments_) usage.bytes += segment->header.segment_bytes;
   if (segments_.size() > 1) usage.oldest = state_.HoldersOf(segments_.begin()->first);
   return usage;
@@ -367,6 +368,7 @@ Status Wal::WriteRecords(const std::vector<Work>& works, const Truncations& trun
     }
   }
   bytes_written_.fetch_add(body_bytes, std::memory_order_relaxed);
+  if (!again.entries.empty()) bytes_relocated_ += BodyBytes(again);
   ApplyBatch(*offset);
   RetireSegments();
   return Status::Ok();

@@ -159,6 +159,7 @@ class Wal final : public storage::LogStore {
   DurationHistogram syncs_;
   std::atomic<std::uint64_t> entries_written_{0};
   std::atomic<std::uint64_t> bytes_written_{0};
+  std::atomic<std::uint64_t> bytes_relocated_{0};
   std::thread writer_;
 };
 

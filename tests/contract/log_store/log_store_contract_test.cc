@@ -333,6 +333,7 @@ TEST_P(LogStoreContract, AShardThatIsWrittenAgainHoldsNothingBackAndReadsAsBefor
   EXPECT_EQ(*store().Relocate(ShardId(99)), 0U) << "unknown: nothing to do";
   ASSERT_TRUE(store().Sync().ok());
   EXPECT_THAT(store().usage().oldest, ::testing::IsEmpty());
+  EXPECT_GT(store().usage().relocated_bytes, 0U);
   check(0);
   RecoveredShard shard = CrashAndRecover(stuck);
   EXPECT_EQ(shard.last, LogIndex(4));

@@ -156,6 +156,7 @@ class ScriptedLog final : public storage::LogStore {
                       const raft::Members& /*members*/) override {}
   Result<std::size_t> Relocate(ShardId shard) override {
     rewritten.push_back(shard);
+    if (shard != changes_meanwhile) usage_now.relocated_bytes += rewritten_bytes;
     return rewritten_bytes;
   }
   void SetFeatureLevel(FeatureLevel level) override { level_now = std::max(level_now, level); }
@@ -170,6 +171,8 @@ class ScriptedLog final : public storage::LogStore {
   std::vector<ShardId> rewritten;
   /// What each Rewrite says to take.
   std::size_t rewritten_bytes = 10;
+  /// Its entries are not written again after all.
+  std::optional<ShardId> changes_meanwhile;
   Duration stalled_now{};
   /// Called when somebody asks whether the disk stalls.
   std::function<void()> when_asked;

@@ -204,6 +204,26 @@ TEST_F(LogCompactorTest, NoMoreThanHalfALogIsWrittenAgainUntilThereIsRoom) {
   EXPECT_THAT(log_.rewritten, SizeIs(4));
 }
 
+// The run: a busy shard keeps its log for a snapshot. Then one without a quorum is the oldest, and
+// the log grew until the disk was full.
+TEST_F(LogCompactorTest, WhatWasNotWrittenAfterAllDoesNotCount) {
+  log_.usage_now = {1001, {ShardId(0)}};
+  log_.rewritten_bytes = 251;
+  log_.changes_meanwhile = ShardId(0);
+  Start(2);
+  loop_.Pass(900ms);
+  log_.usage_now.oldest = {ShardId(1)};
+  loop_.Pass(900ms);
+  EXPECT_THAT(log_.rewritten, testing::Contains(ShardId(1)));
+}
+
+TEST_F(LogCompactorTest, AReplicaThatKeepsTheLogGrowingIsNamedToo) {
+  log_.usage_now = {2001, {ShardId(1)}};
+  Start(2);
+  loop_.Pass(1s);
+  EXPECT_THAT(said_, ElementsAre(testing::HasSubstr("the replica of shard 1")));
+}
+
 TEST_F(LogCompactorTest, AFailedFlushIsFatal) {
   log_.usage_now = {1001, {ShardId(0)}};
   Start(1);
