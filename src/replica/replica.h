@@ -263,6 +263,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool SendSnapshot(NodeId to, proto::SnapshotMessage message);
   void SendSnapshot(const raft::SnapshotOrder& order);
   void OnSnapshotDone(ReplicaId follower, const Status& status, const raft::LogBase& base);
+  [[nodiscard]] Status CheckRoomOf(ReplicaId follower) const;
   void RunSenders();
   std::unique_ptr<SnapshotReceiver> MakeReceiver();
   void OpenImported(const raft::LogBase& base, storage::Generation generation);

@@ -227,6 +227,8 @@ void SnapshotReceiver::OnInstalled(const Status& status) {
 
 void SnapshotReceiver::Tick(Term term) {
   if (transfer_ == nullptr || transfer_->closing) return;
+  // No further chunk may come, and those that came may be what fills the disk.
+  if (Status room = CheckRoom(); !room.ok()) return End(room);
   const bool silent = services_.now() - transfer_->heard_at >= 2 * tuning_.unheard_max;
   if (silent) term_ = Term();  // It may have been made up.
   if (silent || transfer_->offer.term < term) Forget();

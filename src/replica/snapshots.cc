@@ -40,6 +40,11 @@ void Replica::OnSnapshot(const env::PeerIdentity& from, proto::SnapshotMessage m
 
 // Sending.
 
+Status Replica::CheckRoomOf(ReplicaId follower) const {
+  if (host_->RoomOf(NodeOf(follower)) != storage::DiskRoom::kExhausted) return {};
+  return {Code::kUnavailable, "the follower's disk is exhausted (it is tried again)"};
+}
+
 void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
   const ReplicaId to = order.follower;
   SnapshotSender::Services services;
@@ -47,9 +52,7 @@ void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
   services.run_in_pool = RunnerIn(Pool::kChunks);
   services.run_long = RunnerIn(Pool::kWholeShards);
   services.take_slot = [this, to]() -> Result<std::shared_ptr<const void>> {
-    if (host_->RoomOf(NodeOf(to)) == storage::DiskRoom::kExhausted) {
-      return Status(Code::kUnavailable, "the follower's disk is exhausted (it is tried again)");
-    }
+    if (Status room = CheckRoomOf(to); !room.ok()) return room;
     std::shared_ptr<const void> turn = host_->TakeSnapshotSlot(NodeOf(to));
     // From now on, not from when all files were read: else the log may be cut beyond them.
     if (turn != nullptr) raft_.OnSnapshotStarted(to, raft_.applied());
@@ -114,7 +117,11 @@ void Replica::RunSenders() {
     if (progress == nullptr || !progress->TakesSnapshot()) {
       senders_.erase(follower);  // It is no member any more, or does without it.
     } else if (const auto sender = senders_.find(follower); sender != senders_.end()) {
-      sender->second->Turn();
+      if (const Status room = CheckRoomOf(follower); room.ok()) {
+        sender->second->Turn();
+      } else {  // Its install may wait for room without end, and hold the log back as long.
+        OnSnapshotDone(follower, room, {});
+      }
     }
   }
 }

@@ -108,6 +108,22 @@ TEST_F(SnapshotOrders, AnExhaustedFollowerCostsNoExport) {
   EXPECT_EQ(primary_.exports(), 1U) << "it has room again";
 }
 
+// Run: C has the last chunk, and its install waits for room. It answered all the time, so the
+// primary kept its log, and with it that of all other shards.
+TEST_F(SnapshotOrders, NoLogIsKeptForAFollowerThatIsExhaustedOnTheWay) {
+  Write(3);
+  CompactUnderPressure();
+  PassUntilExport();
+  Export();
+  Write(3);
+  CompactUnderPressure();
+  ASSERT_LT(log_begin(), raft().applied());
+  primary_.rooms[NodeId(3)] = storage::DiskRoom::kExhausted;
+  Pass(100ms);
+  CompactUnderPressure();
+  EXPECT_EQ(log_begin(), raft().applied());
+}
+
 TEST_F(SnapshotOrders, EachFailureDoublesThePauseUntilTheFollowerReplicates) {
   Write(3);
   CompactUnderPressure();

@@ -168,6 +168,17 @@ TEST(SnapshotReceiver, AnOfferWithoutFilesIsRefused) {
   EXPECT_NE(primary.Answer().ack().refused(), "");
 }
 
+// The primary stops sending when it hears of it, and the chunks would stay for a minute.
+TEST(SnapshotReceiver, AnExhaustedDiskEndsTheTransferAlsoWithoutAFurtherChunk) {
+  SnapshotWorld world(1);
+  RudePrimary primary(&world);
+  primary.Say(primary.begin());
+  primary.Say(primary.Chunk(0, 0, 100));
+  world.room = storage::DiskRoom::kExhausted;
+  world.receiver->Tick(Term());
+  EXPECT_TRUE(world.receiver->idle());
+}
+
 // Run: 60 GiB are to come where 40 are free. Room was looked at only when it began; the last byte
 // was written, a flush failed, the node stopped, and began anew after its restart.
 TEST(SnapshotReceiver, AnExhaustedDiskEndsTheTransferAndNothingStays) {
