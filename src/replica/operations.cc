@@ -233,11 +233,24 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
   if (const auto own = batch->last_of.find(raw_key); own != batch->last_of.end()) {
     const storage::Mutation& mutation = batch->mutations[own->second];
     if (mutation.kind == storage::Mutation::Kind::kDelete) return std::optional<std::string>();
+    if (HasExpired(storage::DecodeValue(mutation.value)->expires_at)) {
+      return std::optional<std::string>();
+    }
     batch->read_bytes += mutation.value_bytes();
     return std::optional(mutation.WholeValue());
   }
+  // What has ended counts against no bound of a write, so it is not read again and again.
+  if (const auto known = batch->known.find(raw_key);
+      known != batch->known.end() && HasExpired(known->second.expires_at)) {
+    return std::optional<std::string>();
+  }
   auto stored = data_->Get(raw_key, batch->depth);
-  if (stored.ok() && stored->has_value()) batch->read_bytes += (*stored)->size();
+  if (!stored.ok() || !stored->has_value()) return stored;
+  batch->read_bytes += (*stored)->size();
+  if (const auto value = storage::DecodeValue(**stored);
+      value.ok() && HasExpired(value->expires_at)) {
+    batch->known.emplace(raw_key, Batch::Known{value->version, value->expires_at});
+  }
   return stored;
 }
 

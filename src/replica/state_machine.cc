@@ -143,7 +143,7 @@ Result<std::vector<AppliedEntry>> StateMachine::Apply(std::span<const raft::Entr
     }
     outcomes.push_back({entry.index, *outcome, std::exchange(batch.previous, {})});
     if (batch.verifies || batch.touched_bytes >= limits::kBatchMax) break;
-    if (batch.deleted_ranges >= kRangesMax) break;
+    if (batch.deleted_ranges >= kRangesMax || batch.read_bytes >= limits::kBatchMax) break;
   }
   const raft::Entry& last = entries[outcomes.size() - 1];
   if (Status status = data_->Apply(batch.mutations, {last.index, last.term}, may_wait);

@@ -46,7 +46,7 @@ class StateMachine final : private storage::MemoryState {
   static Result<std::unique_ptr<StateMachine>> Load(std::shared_ptr<storage::ShardData> data);
 
   /// Applies consecutive entries from applied + 1 on, all or nothing. Those behind a Verify are
-  /// left for the next call, for at its index the data must be seen; and those behind touches of
+  /// left for the next call, for at its index the data must be seen; and those behind reads of
   /// much. With `may_wait` false it answers kOverloaded where it would have to wait for the disk:
   /// try again off the loop with true. Any other error is final for the replica.
   Result<std::vector<AppliedEntry>> Apply(std::span<const raft::Entry> entries, bool may_wait);
@@ -117,8 +117,8 @@ class StateMachine final : private storage::MemoryState {
   /// When what the operation leaves behind ends, where `old` is there now or null.
   [[nodiscard]] ShardTime ExpiryOf(const wire::Operation& operation,
                                    const storage::Value* old) const;
-  /// What lies under the key, expired or not, with the batch's own changes seen; none when nothing
-  /// does.
+  /// What lies under the key, with the batch's own changes seen; none when nothing does. What has
+  /// expired may be returned, or not.
   Result<std::optional<std::string>> RawValueOf(const std::string& raw_key, Batch* batch) const;
   /// The version of the entry, 0 when it is absent, with the batch's own changes seen.
   Result<LogIndex> VersionOf(const std::string& raw_key, Batch* batch) const;

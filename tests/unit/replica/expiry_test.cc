@@ -50,6 +50,19 @@ TEST_F(EntriesThatEnd, AreAbsentFromTheirEndOn) {
   EXPECT_EQ(ValueAt(9 * kSecondUs, "a"), "2") << "it ends no more";
 }
 
+// With 8 MiB and 4,096 operations, a write of 45 KB made each replica copy 32 GiB.
+TEST_F(EntriesThatEnd, AreNotReadAgainForEachOperationOfAWrite) {
+  Do(kSecondUs, Ending(Put("a", std::string(256U << 10, 'x')), 1));
+  const std::vector<proto::Operation> checks(100, Check("a", proto::Condition::IF_ABSENT));
+  proto::Command command = Newest(At(2 * kSecondUs, Write({7, ++sequence_}, checks)));
+  command.mutable_write()->set_return_previous(true);
+  const auto applied =
+      machine_.machine().Apply(std::vector{EntryOf(machine_.next(), command)}, /*may_wait=*/false);
+  ASSERT_TRUE(applied.ok()) << applied.status().ToString();
+  EXPECT_EQ(applied->front().outcome.code, Code::kOk);
+  EXPECT_FALSE(applied->front().previous.at(99).found());
+}
+
 TEST_F(EntriesThatEnd, TimeDoesNotGoBack) {
   Do(kSecondUs, Ending(Put("a", "1"), 1000));
   EXPECT_EQ(ValueAt(2 * kSecondUs, "a"), std::nullopt);
