@@ -12,6 +12,9 @@
 namespace ringfort::node {
 namespace {
 
+/// Of one read of a connection. A large map takes the loop half a millisecond.
+constexpr int kMapsAtOnceMax = 16;
+
 /// [session.bounds]: by the name that he has proved, where he has.
 std::uint64_t OwnerOf(const Incoming& incoming) {
   return incoming.who == nullptr ? incoming.address : auth::NumberOf(*incoming.who);
@@ -76,6 +79,7 @@ void Node::Handle(std::vector<Incoming> batch) {
   std::vector<std::shared_ptr<ForShards>> by_loop(loops.size());
   MapHolder::Map known;
   std::chrono::system_clock::time_point time_of_day;
+  int maps = 0;
   for (Incoming& incoming : batch) {
     const proto::Request& request = incoming.request;
     if (incoming.who != nullptr) {
@@ -99,7 +103,12 @@ void Node::Handle(std::vector<Incoming> batch) {
       continue;
     }
     if (request.has_get_map()) {
-      incoming.reply(AnswerMap(request.get_map()));
+      proto::Response answer =
+          maps < kMapsAtOnceMax
+              ? AnswerMap(request.get_map())
+              : replica::OverloadedResponse("the map was asked for too often at once (slow down)");
+      if (answer.map().version() != 0) ++maps;
+      incoming.reply(std::move(answer));
       continue;
     }
     if (request.has_meta() || request.has_recover_shard() || request.has_discard_void()) {

@@ -44,19 +44,17 @@ void LoadMeter::CountWrite(const wire::Write& write) {
   ++totals_[kWrites];
   for (const wire::Operation& one : write.operations) {
     totals_[kBytesIn] += one.shard_key.size() + one.sort_key.size() + one.value.size();
+    hot_keys_.Count(one.shard_key);
   }
-  if (!write.operations.empty()) hot_keys_.Count(write.operations.front().shard_key);
 }
 
-std::size_t LoadMeter::CountAnswer(const proto::Response& answer) {
-  const std::uint64_t before = totals_[kBytesOut];
+void LoadMeter::CountAnswer(const proto::Response& answer) {
   for (const proto::Entry& entry : answer.got().entries()) {
     totals_[kBytesOut] += entry.value().size();
   }
   for (const proto::Entry& entry : answer.scan_page().entries()) {
     totals_[kBytesOut] += BytesOf(entry.key()) + entry.value().size();
   }
-  return totals_[kBytesOut] - before;
 }
 
 std::size_t LoadMeter::CountAnswer(const wire::GotEntry& got) {

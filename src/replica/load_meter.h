@@ -34,8 +34,9 @@ class LoadMeter {
   void CountRead(const wire::PointRequest& get);
   /// A write that goes into the log here.
   void CountWrite(const wire::Write& write);
-  /// The answer to a read. Returns its size in bytes.
-  std::size_t CountAnswer(const proto::Response& answer);
+  /// The answer to a read.
+  void CountAnswer(const proto::Response& answer);
+  /// The same. Returns its size in bytes.
   std::size_t CountAnswer(const wire::GotEntry& got);
 
   /// The replica had the loop, or a thread of the pool, for so long, until `now`. Elapsed time, not

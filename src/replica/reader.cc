@@ -12,6 +12,10 @@ namespace ringfort::replica {
 namespace {
 
 constexpr std::uint32_t kPageEntriesMax = 10'000;
+/// A get that has read more, and has more keys, is too much for a loop.
+constexpr std::size_t kGetInMemoryBytesMax = std::size_t{1} << 20;
+/// What can be copied in the time of one step of a scan.
+constexpr std::size_t kStepBytes = 256;
 constexpr int kKeysBetweenLooks = 16;
 // Of a key, in a message about it.
 constexpr std::size_t kKeyBytesShown = 64;
@@ -38,16 +42,21 @@ wire::GotEntry GotOf(const storage::Value& value, const ReadTime& time) {
 }
 
 Status AnswerGet(const storage::ShardData& data, const proto::Get& get, storage::ReadDepth depth,
-                 const std::function<bool()>& is_over, ReadTime* time, proto::Got* got) {
+                 const std::function<bool()>& is_over, ReadTime* time, proto::Got* got,
+                 std::size_t* work_bytes) {
   got->mutable_entries()->Reserve(get.keys_size());
   std::size_t bytes = 0;
-  const TakeEntry add = [&bytes, got](const wire::GotEntry& entry) {
+  const TakeEntry add = [&bytes, got, work_bytes](const wire::GotEntry& entry) {
+    *work_bytes += entry.value.size();
     bytes += wire::ResponseBytes(entry);
     if (bytes <= limits::kFrameMax) wire::FillEntry(entry, got->add_entries());
   };
   for (const proto::Key& key : get.keys()) {
     const int done = got->entries_size();
     if (is_over && done > 0 && done % kKeysBetweenLooks == 0 && is_over()) return TooLate();
+    if (depth == storage::ReadDepth::kMemory && bytes > kGetInMemoryBytesMax) {
+      return Status(Code::kUnavailable, "the values are too large to be read on a loop");
+    }
     const std::string raw_key = storage::EncodeDataKey(key.shard_key(), key.sort_key());
     if (Status read = ReadEntry(data, raw_key, depth, time, add); !read.ok()) return read;
     if (bytes > limits::kFrameMax) {
@@ -105,13 +114,17 @@ Status FillPage(const storage::RangePage& found, bool keys_only, ReadTime* time,
 }
 
 Status AnswerScan(const storage::ShardData& data, const proto::Scan& scan, storage::ReadDepth depth,
-                  const std::function<bool()>& is_over, ReadTime* time, proto::ScanPage* page) {
+                  const std::function<bool()>& is_over, ReadTime* time, proto::ScanPage* page,
+                  std::size_t* work_bytes) {
   storage::RangeQuery query = QueryOf(scan);
   query.is_over = is_over;
   // A page without entries would say nowhere to go on from.
   query.living_at = time->applied;
   const Result<storage::RangePage> found = data.Range(query, depth);
   if (!found.ok()) return found.status();
+  *work_bytes += kStepBytes * found->passed_over;
+  for (const storage::RangeEntry& raw : found->entries)
+    *work_bytes += raw.key.size() + raw.value.size();
   // The pool may have read what was applied later [expiry.scan-time].
   time->applied = std::max(time->applied, found->time);
   page->set_more(found->more);
@@ -149,15 +162,19 @@ Status ReadEntry(const storage::ShardData& data, std::string_view raw_key, stora
 
 Status AnswerRead(const storage::ShardData& data, const proto::Request& request,
                   storage::ReadDepth depth, ReadTime* time, proto::Response* response,
-                  const std::function<bool()>& is_over) {
+                  const std::function<bool()>& is_over, std::size_t* work_bytes) {
+  std::size_t uncounted = 0;
+  if (work_bytes == nullptr) work_bytes = &uncounted;
   response->Clear();
   time->is_behind = false;
   if (is_over && is_over()) return TooLate();
   if (request.has_get()) {
-    return AnswerGet(data, request.get(), depth, is_over, time, response->mutable_got());
+    return AnswerGet(data, request.get(), depth, is_over, time, response->mutable_got(),
+                     work_bytes);
   }
   if (request.has_scan()) {
-    return AnswerScan(data, request.scan(), depth, is_over, time, response->mutable_scan_page());
+    return AnswerScan(data, request.scan(), depth, is_over, time, response->mutable_scan_page(),
+                      work_bytes);
   }
   return Status(Code::kInternal, "a request that is no read was handed to the reader");
 }

@@ -26,12 +26,15 @@ struct ReadTime {
 };
 
 /// Fills `response` with the answer to a Get or Scan request. kUnavailable: something is not in
-/// memory and `depth` forbids the disk; ask again with kDisk. kTooLarge: the values of a Get would
-/// not fit into a frame; no more than that is ever gathered. kDeadlineExceeded: `is_over`, which is
-/// asked from time to time where it is given, was true. Thread-safe.
+/// memory, or too much for a loop, and `depth` forbids the disk; ask again with kDisk. kTooLarge:
+/// the values of a Get would not fit into a frame; no more than that is ever gathered.
+/// kDeadlineExceeded: `is_over`, which is asked from time to time where it is given, was true.
+/// `work_bytes` grows by what was read, or by as many bytes as take that long; not for a scan that
+/// the store gives up. Thread-safe.
 Status AnswerRead(const storage::ShardData& data, const proto::Request& request,
                   storage::ReadDepth depth, ReadTime* time, proto::Response* response,
-                  const std::function<bool()>& is_over = nullptr);
+                  const std::function<bool()>& is_over = nullptr,
+                  std::size_t* work_bytes = nullptr);
 
 using TakeEntry = std::function<void(const wire::GotEntry&)>;
 /// One key of a get. Ok: `take` was called once, while the value lay where it is stored, and after

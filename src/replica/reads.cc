@@ -78,6 +78,7 @@ void Replica::Get(const wire::PointRequest& get, const ReadTimes& times, PointCa
   };
   const Status status = ReadEntry(*data_, storage::EncodeDataKey(get.shard_key, get.sort_key),
                                   storage::ReadDepth::kMemory, &time, std::cref(answer));
+  if (answered_bytes_ > kAtOnceBytesMax) host_->Wake(this);  // A turn begins the count anew.
   if (!status.ok() || time.is_behind) return OnUnanswered(caller->Unpack(), status);
   if (auto* const listener = host_->times_listener()) listener->OnRead(shard_, times);
 }
@@ -199,16 +200,21 @@ void Replica::AnswerNow(Request request, MonotonicTime now) {
   }
   load_.CountRead(request.body);
   // The loop has other clients.
-  if (std::exchange(answered_at_, now) != now) answered_bytes_ = 0;
   if (request.body.get().keys_size() > kKeysOnLoopMax || answered_bytes_ > kPassBytesMax) {
     return AnswerInPool(std::move(request));
   }
   proto::Response response;
   ReadTime time = TimeOf(request, now);
-  const Status status =
-      AnswerRead(*data_, request.body, storage::ReadDepth::kMemory, &time, &response);
+  const MonotonicTime began = host_->Now();
+  const Status status = AnswerRead(*data_, request.body, storage::ReadDepth::kMemory, &time,
+                                   &response, nullptr, &answered_bytes_);
+  // How far such a scan came is not known. To copy a byte takes about a nanosecond.
+  if (!status.ok() && request.body.has_scan()) {
+    answered_bytes_ += static_cast<std::size_t>((host_->Now() - began).count());
+  }
+  if (answered_bytes_ > kAtOnceBytesMax) host_->Wake(this);  // A turn begins the count anew.
   if (!status.ok() || time.is_behind) return OnUnanswered(std::move(request), status);
-  answered_bytes_ += load_.CountAnswer(response);
+  load_.CountAnswer(response);
   // To look it up took no longer than to read the clock again would.
   NoteEnd(request, {.began = now, .ended = now, .from_disk = false});
   request.reply(std::move(response));

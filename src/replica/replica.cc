@@ -248,6 +248,7 @@ MonotonicTime Replica::ReadyPass(MonotonicTime now, Effects* effects) {
   if (host_->feature_level() >= features::kMembers1) {
     raft_.SetMembersFormat(raft::MembersFormat::kNumbered);
   }
+  answered_bytes_ = 0;
   PublishRole(now);
   ProposeWrites(now);
   MoveTime(now);

@@ -433,7 +433,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::size_t pass_bytes_ = 0;
   ReadQueue reads_;
   std::size_t reads_in_pool_ = 0;
-  /// How many bytes of answers to reads were made on the loop at that moment.
+  /// How many bytes were read on the loop since this turn began; or, by point gets, at that moment.
   std::size_t answered_bytes_ = 0;
   MonotonicTime answered_at_ = kNever;
   AgeProof age_;

@@ -18,6 +18,8 @@ using storage::ReadDepth;
 /// Deleted or overwritten entries between two that a range read finds. More than overwriting alone
 /// makes: of one key, RocksDB passes over eight (max_sequential_skip_in_iterations), then seeks.
 constexpr std::uint64_t kSkippedInMemoryMax = 64;
+/// Deleted entries in all, of one page.
+constexpr std::uint64_t kSkippedOfAPageMax = 2'000;
 /// In the pool it looks after so many whether somebody still waits: a few milliseconds.
 constexpr std::uint64_t kSkippedAtOnce = 10'000;
 
@@ -31,11 +33,11 @@ rocksdb::ReadOptions AtDepth(ReadDepth depth) {
   return options;
 }
 
-/// Offers entries from where `iterator` stands.
+/// Offers entries from where `iterator` stands, until `gives_up()`.
 void TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on,
-              storage::PageBuilder* page) {
+              const auto& gives_up, storage::PageBuilder* page) {
   const auto step = [&] { query.reverse ? iterator->Prev() : iterator->Next(); };
-  while (true) {
+  while (!gives_up()) {
     while (may_go_on && iterator->paused() && !query.is_over()) {
       iterator->GoOn(query.reverse);
       if (iterator->Valid() && page->EndsWith(iterator->key().ToStringView())) step();
@@ -178,8 +180,12 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   storage::PageBuilder page(query, depth, time_);  // [expiry.scan-time]
   if (until_viewed) until_viewed.unlock();
   query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
-  TakePage(&iterator, query, pauses, &page);
+  const auto gives_up = [&] {
+    return depth == ReadDepth::kMemory && skipped - skipped_before > kSkippedOfAPageMax;
+  };
+  TakePage(&iterator, query, pauses, gives_up, &page);
   place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
+  if (gives_up()) return Status(Code::kUnavailable, "many entries are deleted (read in the pool)");
   if (pauses && iterator.paused()) {
     return Status(Code::kDeadlineExceeded, "nobody waits for the scan any more");
   }
@@ -188,7 +194,9 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   if (const rocksdb::Status status = iterator.Check(); !status.ok()) {
     return ReadStatus(status, "read a range of " + place_.family->GetName());
   }
-  return std::move(page).Finish();
+  Result<RangePage> found = std::move(page).Finish();
+  if (found.ok()) found->passed_over += skipped - skipped_before;
+  return found;
 }
 
 std::unique_ptr<storage::Cursor> RocksShard::OpenCursor() {

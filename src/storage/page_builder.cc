@@ -39,7 +39,7 @@ bool PageBuilder::HasEnded(std::string_view value) const {
 }
 
 bool PageBuilder::PassOver() {
-  if (++passed_over_ % kEndedAtOnce != 0) return true;
+  if (++page_.passed_over % kEndedAtOnce != 0) return true;
   if (depth_ == ReadDepth::kMemory) {
     given_up_ = {Code::kUnavailable, "many entries have expired (read on in the pool)"};
   } else if (query_.is_over && query_.is_over()) {

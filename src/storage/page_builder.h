@@ -35,7 +35,6 @@ class PageBuilder {
   const ReadDepth depth_;
   RangePage page_;
   std::size_t bytes_ = 0;
-  std::uint64_t passed_over_ = 0;
   Status given_up_;
 };
 

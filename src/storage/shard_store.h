@@ -81,6 +81,8 @@ struct RangePage {
   /// The shard's time at the page's moment [expiry.scan-time], or `living_at` where that is later.
   /// The store knows it only once it has applied something.
   ShardTime time = {};
+  /// How many deleted or ended entries were passed over for it, as far as the store knows.
+  std::uint64_t passed_over = 0;
 };
 
 /// Called with the outcome. A kUnavailable from a kMemory read means: ask again with kDisk.

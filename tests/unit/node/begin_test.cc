@@ -151,5 +151,21 @@ TEST_F(BeginTest, AClientThatHasTheMapIsNotSentIt) {
   EXPECT_EQ(shards_sent(ring::kFirstMapVersion.value()), 0);
 }
 
+// One read of a connection held 1,800 of them: with thousands of shards the loop stood for a
+// second.
+TEST_F(BeginTest, OnlyAFewMapsAreMadeAtOnce) {
+  Start();
+  int maps = 0;
+  int refused = 0;
+  std::vector<Incoming> requests(1000);
+  for (Incoming& one : requests) {
+    one.request.mutable_get_map();
+    one.reply = [&](const proto::Response& answer) { ++(answer.has_map() ? maps : refused); };
+  }
+  process_->node->Handle(std::move(requests));
+  EXPECT_EQ(maps, 16);
+  EXPECT_EQ(refused, 984);
+}
+
 }  // namespace
 }  // namespace ringfort::node

@@ -99,6 +99,20 @@ TEST(LoadMeter, TellsHotKeysAsFarAsThereIsRoomAndTheyAreOfLate) {
   EXPECT_EQ(LoadAt(&meter, now + 10min, 100).hot_keys_size(), 0);
 }
 
+// PutMany packs keys that have nothing to do with each other.
+TEST(LoadMeter, CountsEveryKeyOfAWrite) {
+  LoadMeter meter(1);
+  wire::Write write;
+  write.operations.resize(200);
+  for (wire::Operation& one : write.operations) one.shard_key = "often";
+  write.operations.front().shard_key = "first";
+  for (int i = 0; i < 400; ++i) {
+    meter.CountWrite(write);
+    meter.SpentOnLoop(1us, kMeterStart + i * 1ms);
+  }
+  EXPECT_EQ(LoadAt(&meter, kMeterStart + 400ms, 1000).hot_keys().at(0).shard_key(), "often");
+}
+
 // One request in 32 is sampled: of keys that are asked for once each, some have a sample.
 TEST(LoadMeter, TakesNoKeyOfASingleSampleForHot) {
   LoadMeter meter(1);

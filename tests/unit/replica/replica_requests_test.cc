@@ -394,6 +394,32 @@ TEST_F(Primary, ManyKeysAreReadInThePool) {
   EXPECT_EQ(slow->response.got().entries_size(), 65);
 }
 
+// A few hundred small requests kept the loop from all its shards for seconds.
+TEST_F(Primary, SmallReadsOfMuchGoToThePoolOnceATurnHasHadEnough) {
+  AskPut("a", std::string(2U << 20, 'x'));
+  Commit();
+  const proto::Request get = GetRequest("a", proto::Get::ANY_REPLICA);
+  proto::Request keys;
+  keys.mutable_scan()->set_whole_shard(true);
+  keys.mutable_scan()->set_keys_only(true);
+  keys.mutable_scan()->set_consistency(proto::Get::ANY_REPLICA);
+  for (const proto::Request& read : {get, keys}) {
+    const auto first = world_.Ask(read);
+    world_.Move(std::chrono::microseconds(1));
+    const auto second = world_.Ask(read);
+    EXPECT_EQ(first->calls, 1);
+    EXPECT_EQ(second->calls, 0);
+    world_.Settle();
+    EXPECT_EQ(second->calls, 1);
+  }
+  proto::Request twice = get;
+  *twice.mutable_get()->add_keys() = get.get().keys(0);
+  const auto alone = world_.Ask(twice);
+  EXPECT_EQ(alone->calls, 0);
+  world_.Settle();
+  EXPECT_EQ(alone->response.got().entries_size(), 2);
+}
+
 TEST_F(Primary, ReadsHaveDeadlinesWhereverTheyWait) {
   // For a round,
   const auto unconfirmed = world_.Ask(GetRequest("a"), milliseconds(50));

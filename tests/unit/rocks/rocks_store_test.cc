@@ -376,6 +376,16 @@ TEST(RocksStore, ARunOfDeletedEntriesIsNotPassedOverInMemory) {
     EXPECT_EQ(data->Range(query, ReadDepth::kMemory).status().code(), Code::kUnavailable);
     EXPECT_TRUE(data->Range(query, ReadDepth::kDisk).value().entries.empty());
   }
+  // Nor many short ones.
+  apply(Mutation::Kind::kDelete, 1000, 5000);
+  for (int i = 1000; i < 5000; i += 40) apply(Mutation::Kind::kPut, i, i + 1);
+  for (const bool reverse : {false, true}) {
+    const storage::RangeQuery query{.begin = key(1000), .end = key(5000), .reverse = reverse};
+    EXPECT_EQ(data->Range(query, ReadDepth::kMemory).status().code(), Code::kUnavailable);
+    const storage::RangePage page = data->Range(query, ReadDepth::kDisk).value();
+    EXPECT_EQ(page.entries.size(), 100U);
+    EXPECT_GE(page.passed_over, 3900U);
+  }
 }
 
 // A node of many replicas has no more descriptors than another.
