@@ -62,6 +62,17 @@ struct Call {
   /// Null: it is not traced.
   std::unique_ptr<CallTrace> trace;
   Done done;
+  /// It is for several keys that have nothing to do with each other.
+  bool is_divisible = false;
+
+  /// Whether a divisible call is made again in smaller parts: one key, or their number, may be the
+  /// cause.
+  [[nodiscard]] bool Divides(const Status& failure, MonotonicTime now) const {
+    const Code code = failure.code();
+    return now < deadline && failure.effect() == Effect::kNotApplied &&
+           (code == Code::kTooLarge || code == Code::kUnsupported ||
+            code == Code::kPermissionDenied);
+  }
 
   /// Of another call: its deadline, what may stop it, and its trace.
   void TakeTiming(const Call& from) {

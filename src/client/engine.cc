@@ -203,7 +203,9 @@ void Engine::Finish(Call* call, Result<proto::Response>&& result) {
   if (call->number != 0) stoppable_.erase(call->number);
   call->on_stop.reset();
   DropHedge(call);
-  if (!call->is_hedge) Report(*call, result.status().code());
+  const bool goes_on =
+      call->is_divisible && !result.ok() && call->Divides(result.status(), loop_.Now());
+  if (!call->is_hedge && !goes_on) Report(*call, result.status().code());
   call->done(std::move(result));
 }
 

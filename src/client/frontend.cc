@@ -323,6 +323,7 @@ std::unique_ptr<Call> Frontend::MakeMultiGetCall(const std::shared_ptr<MultiGetS
   auto call = std::make_unique<Call>();
   call->target = ReadTarget(state->options);
   call->TakeTiming(state->timing);
+  call->is_divisible = places.size() > 1;
   call->request.set_shard(ShardOf(state->keys[places.front()].shard_key));
   proto::Get* get = call->request.mutable_get();
   for (std::uint32_t place : places) {
@@ -340,8 +341,9 @@ std::unique_ptr<Call> Frontend::MakeMultiGetCall(const std::shared_ptr<MultiGetS
 void Frontend::OnMultiGetAnswer(const std::shared_ptr<MultiGetState>& state,
                                 std::vector<std::uint32_t> places,
                                 Result<proto::Response>&& answer) {
-  if (!answer.ok() && answer.status().code() == Code::kTooLarge && places.size() > 1) {
-    // The values together are more than one message holds: ask for each half.
+  if (places.size() > 1 && state->timing.Divides(answer.status(), loop_.Now())) {
+    // The values together are more than one message holds, or a key is forbidden: ask for each
+    // half.
     const auto middle = places.begin() + static_cast<std::ptrdiff_t>(places.size() / 2);
     ++state->calls_left;
     Calls halves;

@@ -96,6 +96,7 @@ std::unique_ptr<Call> Frontend::MakeManyWritesCall(const std::shared_ptr<ManyWri
   auto call = std::make_unique<Call>();
   MakeWrite(state->at_least_once, call.get());
   call->TakeTiming(state->timing);
+  call->is_divisible = places.size() > 1;
   call->refuse_when_busy = options_.when_busy == WhenBusy::kRefuse;
   call->request.set_shard(ShardOf(state->entries[places.front()].key.shard_key));
   for (const std::uint32_t place : places) {
@@ -116,10 +117,8 @@ std::unique_ptr<Call> Frontend::MakeManyWritesCall(const std::shared_ptr<ManyWri
 void Frontend::OnManyWritesAnswer(const std::shared_ptr<ManyWrites>& state,
                                   const std::vector<std::uint32_t>& places,
                                   const Result<Version>& answer) {
-  const Status status = answer.status();
-  if (status.code() == Code::kUnsupported && status.effect() == Effect::kNotApplied &&
-      places.size() > 1) {
-    // The cluster is at a feature level without such writes: one by one.
+  if (places.size() > 1 && state->timing.Divides(answer.status(), loop_.Now())) {
+    // The cluster is at a feature level without such writes, or a key is forbidden: one by one.
     Calls calls;
     for (const std::uint32_t place : places) calls.push_back(MakeManyWritesCall(state, {place}));
     state->calls_left += calls.size() - 1;

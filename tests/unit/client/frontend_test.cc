@@ -266,6 +266,30 @@ TEST_F(FrontendTest, ManyPutsOfAShardAreOneWrite) {
   EXPECT_EQ(Wait(Get(entries[399].key)).status().code(), Code::kNotFound);
 }
 
+TEST_F(FrontendTest, AForbiddenKeyAmongManyFailsAlone) {
+  cluster_.answer = [](std::uint32_t,
+                       const proto::Request& request) -> std::optional<proto::Response> {
+    if (request.SerializeAsString().find("forbidden") == std::string::npos) return std::nullopt;
+    return FakeCluster::Error(Code::kPermissionDenied, "not that key", Effect::kNotApplied);
+  };
+  std::vector<Key> keys;
+  std::vector<Entry> entries;
+  for (const char* name : {"a", "b", "forbidden", "c", "d"})
+    entries.push_back({keys.emplace_back(KeyIn(0), name), "v"});
+  auto put = std::make_shared<Awaited<std::vector<Result<Version>>>>();
+  frontend_->PutMany(entries, {}, Into(put));
+  const auto written = Wait(put);
+  const auto found = Wait(MultiGet(keys));
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const Code expected = i == 2 ? Code::kPermissionDenied : Code::kOk;
+    EXPECT_EQ(written[i].status().code(), expected) << i;
+    EXPECT_EQ(found[i].status().code(), expected) << i;
+  }
+  std::uint64_t failed = 0;
+  for (const CallFigures& figures : engine_.meter().Read()) failed += figures.failed;
+  EXPECT_EQ(failed, 2U) << "what was asked again in parts has not failed";
+}
+
 TEST_F(FrontendTest, AScanGoesPageByPageInBothDirections) {
   std::vector<std::string> expected;
   for (int i = 10; i < 45; ++i) {
