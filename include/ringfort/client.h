@@ -102,7 +102,8 @@ class RINGFORT_EXPORT Client {
   /// some go on after `timeout`; it may be called again.
   Status Drain(Timeout timeout);
 
-  /// How many calls there were, and how long they took, since the client connected. Cheap.
+  /// How many calls there were, and how long they took, since the client connected; counted as for
+  /// ClientOptions::on_call. Cheap.
   [[nodiscard]] std::vector<CallFigures> Figures() const;
 
   /// kNotFound when there is no such entry.
@@ -178,9 +179,9 @@ class RINGFORT_EXPORT Client {
   Result<NodeStatusView> NodeStatus(std::uint32_t node, const NodeStatusOptions& options = {});
 
   // Asked of the meta group, which any node names; they go on until it answers or the timeout has
-  // passed. Each of them may be repeated safely: to ask for what is so already changes nothing, and
-  // is ok. After a failed change, Status::effect() says whether it may have been made.
-  // kConditionFailed: refused as the cluster is now, with the reason and what would allow it.
+  // passed. To ask for what is so already changes nothing, and is ok unless said otherwise. After a
+  // failed change, Status::effect() says whether it may have been made. kConditionFailed: refused
+  // as the cluster is now, with the reason and what would allow it.
 
   /// Nodes, moves and shards as the primary of the meta group sees them.
   Result<ClusterStateView> ClusterState(const CallOptions& options = {});
@@ -190,13 +191,16 @@ class RINGFORT_EXPORT Client {
   Result<PlanView> Rebalance(RebalanceAction action, const CallOptions& options = {});
   /// Raises the cluster's feature level to the next one that the meta group's primary knows, and
   /// returns how things stand then; with `dry_run`, how they would. There is no way back: no node
-  /// can run an older release after it. kConditionFailed: not every node knows that level yet.
+  /// can run an older release after it. Each call raises one level, also where the library had to
+  /// send it twice (to nodes from 0.6.4 on); so look at ClusterState before you repeat one that
+  /// failed. kConditionFailed: not every node knows that level yet.
   Result<FeatureView> FinalizeUpgrade(bool dry_run, const CallOptions& options = {});
   /// Who may do what, beside what certificates and tokens say.
   Result<AccessView> Access(const CallOptions& options = {});
   /// Returns how it is then. In force within a second on every node that hears the meta group.
-  /// kConditionFailed: nobody could operate the cluster any more. kNotFound: nothing was granted.
-  /// kUnsupported: the cluster's upgrade is not finalized.
+  /// kConditionFailed: nobody could operate the cluster any more. kNotFound: nothing was granted;
+  /// with Effect::kUnknown, an earlier try of this call may have revoked it. kUnsupported: the
+  /// cluster's upgrade is not finalized.
   Result<AccessView> ChangeAccess(const AccessChange& change, const CallOptions& options = {});
   /// Ok: the transfer was ordered; the map shows when it is done. The number of shards stands for
   /// the meta group.

@@ -97,10 +97,32 @@ void Frontend::ChangeAccess(const AccessChange& change, const CallOptions& optio
 
 void Frontend::FinalizeUpgrade(bool dry_run, const CallOptions& options,
                                Callback<Result<FeatureView>> callback) {
-  auto call = std::make_unique<Call>();
-  call->is_change = !dry_run;
-  call->request.mutable_meta()->mutable_finalize_upgrade()->set_dry_run(dry_run);
-  AskMeta(std::move(call), options, ToFinalized, std::move(callback));
+  auto look = std::make_unique<Call>();
+  look->request.mutable_meta()->mutable_finalize_upgrade()->set_dry_run(true);
+  if (dry_run) return AskMeta(std::move(look), options, ToFinalized, std::move(callback));
+  auto timing = std::make_shared<Call>();
+  Status status = SetTiming(options, timing.get());
+  if (status.ok()) status = Reserve(sizeof(Call));  // For both steps: Drain waits for them.
+  if (!status.ok()) return callback(std::move(status));
+  const auto finish = [this,
+                       callback = std::move(callback)](const Result<proto::Response>& answer) {
+    Release(sizeof(Call));
+    callback(answer.ok() ? ToFinalized(answer.value()) : answer.status());
+  };
+  // The request may be sent again, and no level can be taken back. So it names the one it is for.
+  const auto raise = [this, timing, finish](const Result<FeatureView>& next) {
+    if (!next.ok()) return finish(next.status());
+    Calls calls;
+    Call& call = *calls.emplace_back(std::make_unique<Call>());
+    call.target = Call::Target::kMetaPrimary;
+    call.is_change = true;
+    call.TakeTiming(*timing);
+    call.request.mutable_meta()->set_who(options_.who);
+    call.request.mutable_meta()->mutable_finalize_upgrade()->set_to_level(next->level);
+    call.done = finish;
+    StartAll(&calls);
+  };
+  AskMeta<Result<FeatureView>>(std::move(look), options, ToFinalized, raise);
 }
 
 void Frontend::TransferPrimary(std::uint32_t shard, std::uint32_t node, const CallOptions& options,

@@ -29,8 +29,9 @@ Result<Change> Join(const State& state, const proto::JoinCluster& request, bool 
 /// kInvalidArgument for a weight or zone that is none; kConditionFailed for what the cluster is not
 /// in a state for: a node that is not there or is gone, a replacement that takes no replicas, the
 /// last node, and fewer copies than the cluster wants where that was not accepted. Asked again,
-/// also of a node that is gone since, or that was never drained: nothing changes.
-/// Who is `unresponsive` takes nothing now: copies that would go there do not count.
+/// also of a node that is gone since, or that was never drained: nothing changes. Only to replace a
+/// node that is gone is refused. Who is `unresponsive` takes nothing now: copies that would go
+/// there do not count.
 Result<Change> ChangeNode(const State& state, const proto::ChangeNode& request,
                           const MoveStages& stages, const std::set<NodeId>& unresponsive = {});
 

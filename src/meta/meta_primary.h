@@ -134,7 +134,8 @@ class MetaPrimary {
   void Run(Task task);
   void RunTransfer(const std::string& who, const proto::TransferPrimary& transfer,
                    const Answer& answer);
-  void RunFinalize(const std::string& who, bool dry_run, const Answer& answer);
+  void RunFinalize(const std::string& who, const proto::FinalizeUpgrade& asked,
+                   const Answer& answer);
   [[nodiscard]] proto::MetaReply AccessNow() const;
   void RunChangeAccess(const Task& task);
   void ListEvents(const proto::GetEvents& request, const Answer& answer);

@@ -139,7 +139,7 @@ void MetaPrimary::Run(Task task) {
     case proto::MetaRequest::kGetAccess: return answer(AccessNow());
     case proto::MetaRequest::kChangeAccess: return RunChangeAccess(task);
     case proto::MetaRequest::kFinalizeUpgrade:
-      return RunFinalize(request.who(), request.finalize_upgrade().dry_run(), answer);
+      return RunFinalize(request.who(), request.finalize_upgrade(), answer);
     default: break;
   }
   if (!change.ok()) return answer(change.status());
@@ -157,12 +157,16 @@ void MetaPrimary::Run(Task task) {
        });
 }
 
-void MetaPrimary::RunFinalize(const std::string& who, bool dry_run, const Answer& answer) {
-  Result<Change> change = RaiseLevel(*state_, reports_, options_.knows);
+void MetaPrimary::RunFinalize(const std::string& who, const proto::FinalizeUpgrade& asked,
+                              const Answer& answer) {
+  const FeatureLevel most = asked.to_level() == 0
+                                ? options_.knows
+                                : std::min(options_.knows, FeatureLevel(asked.to_level()));
+  Result<Change> change = RaiseLevel(*state_, reports_, most);
   if (!change.ok()) return answer(change.status());
   proto::MetaReply reply;
   FillFeatures(change->next, reports_, reply.mutable_finalized());
-  if (dry_run) return answer(std::move(reply));
+  if (asked.dry_run()) return answer(std::move(reply));
   Make(who, std::move(change->next), {change->event},
        [answer, reply = std::move(reply)](const Status& status) {
          if (!status.ok()) return answer(status);

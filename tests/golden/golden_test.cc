@@ -40,14 +40,9 @@ std::map<std::string, std::string> Read(const std::filesystem::path& file) {
 TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
   std::map<std::string, Sample> known;
   for (Sample& sample : LevelZero()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : LevelOne()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : LevelTwo()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : LevelThree()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : LevelFour()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : LevelFive()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : AddedToLevelFive()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : AddedAgainToLevelFive()) known.emplace(sample.name, std::move(sample));
-  for (Sample& sample : AddedLastToLevelFive()) known.emplace(sample.name, std::move(sample));
+  for (Release& release : Releases()) {
+    for (Sample& sample : release.added) known.emplace(sample.name, std::move(sample));
+  }
   int releases = 0;
   for (const auto& release : std::filesystem::directory_iterator(kGolden)) {
     if (!std::filesystem::exists(release.path() / "formats.txt")) continue;
@@ -59,28 +54,14 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
       EXPECT_TRUE(status.ok()) << release.path() << ": " << name << ": " << status.ToString();
     }
   }
-  EXPECT_EQ(releases, 9);
+  EXPECT_EQ(releases, 10);
 }
 
 TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {
-  const std::map<std::string, std::string> second = Read(kGolden / "0.2.0" / "formats.txt");
-  for (const Sample& sample : LevelOne()) EXPECT_EQ(sample.bytes, second.at(sample.name));
-  const std::map<std::string, std::string> third = Read(kGolden / "0.3.0" / "formats.txt");
-  for (const Sample& sample : LevelTwo()) EXPECT_EQ(sample.bytes, third.at(sample.name));
-  const std::map<std::string, std::string> fourth = Read(kGolden / "0.4.0" / "formats.txt");
-  for (const Sample& sample : LevelThree()) EXPECT_EQ(sample.bytes, fourth.at(sample.name));
-  const std::map<std::string, std::string> fifth = Read(kGolden / "0.5.0" / "formats.txt");
-  for (const Sample& sample : LevelFour()) EXPECT_EQ(sample.bytes, fifth.at(sample.name));
-  const std::map<std::string, std::string> sixth = Read(kGolden / "0.6.0" / "formats.txt");
-  for (const Sample& sample : LevelFive()) EXPECT_EQ(sample.bytes, sixth.at(sample.name));
-  const std::map<std::string, std::string> added = Read(kGolden / "0.6.1" / "formats.txt");
-  for (const Sample& sample : AddedToLevelFive()) EXPECT_EQ(sample.bytes, added.at(sample.name));
-  const std::map<std::string, std::string> again = Read(kGolden / "0.6.2" / "formats.txt");
-  for (const Sample& sample : AddedAgainToLevelFive()) {
-    EXPECT_EQ(sample.bytes, again.at(sample.name));
+  for (const auto& [release, added] : Releases()) {
+    const std::map<std::string, std::string> written = Read(kGolden / release / "formats.txt");
+    for (const Sample& sample : added) EXPECT_EQ(sample.bytes, written.at(sample.name));
   }
-  const std::map<std::string, std::string> last = Read(kGolden / "0.6.3" / "formats.txt");
-  for (const Sample& sample : AddedLastToLevelFive()) EXPECT_EQ(sample.bytes, last.at(sample.name));
 }
 
 // Until the level is raised, nodes of the first release read what this one writes.

@@ -6,7 +6,8 @@
 #include "tests/golden/samples.h"
 
 int main() {
-  for (const ringfort::golden::Sample& sample : ringfort::golden::AddedLastToLevelFive()) {
+  const std::vector<ringfort::golden::Release> releases = ringfort::golden::Releases();
+  for (const ringfort::golden::Sample& sample : releases.back().added) {
     std::printf("%s ", sample.name.c_str());
     for (const char byte : sample.bytes) std::printf("%02x", static_cast<unsigned char>(byte));
     std::printf("\n");

@@ -941,7 +941,9 @@ std::vector<Sample> LevelFive() {
   return samples;
 }
 
-std::vector<Sample> AddedToLevelFive() {
+namespace {
+
+std::vector<Sample> HoldsTokensAndOperators() {
   std::vector<Sample> samples;
   proto::PeerMessage peer;
   peer.mutable_heartbeat()->set_hold_max_ms(50);
@@ -956,7 +958,7 @@ std::vector<Sample> AddedToLevelFive() {
   return samples;
 }
 
-std::vector<Sample> AddedAgainToLevelFive() {
+std::vector<Sample> ProtectedByDefault() {
   std::vector<Sample> samples;
   proto::Identity identity;
   identity.set_protected_by_default(true);
@@ -964,12 +966,30 @@ std::vector<Sample> AddedAgainToLevelFive() {
   return samples;
 }
 
-std::vector<Sample> AddedLastToLevelFive() {
+std::vector<Sample> NewerMapsOnly() {
   std::vector<Sample> samples;
   proto::Request request;
   request.mutable_get_map()->set_newer_than(7);
   Add(&samples, "request/get_map/newer_than", request);
   return samples;
+}
+
+std::vector<Sample> BoundedFinalize() {
+  std::vector<Sample> samples;
+  proto::Request request;
+  request.mutable_meta()->mutable_finalize_upgrade()->set_to_level(5);
+  Add(&samples, "request/meta/finalize_upgrade/to_level", request);
+  return samples;
+}
+
+}  // namespace
+
+std::vector<Release> Releases() {
+  return {{"0.2.0", LevelOne()},           {"0.3.0", LevelTwo()},
+          {"0.4.0", LevelThree()},         {"0.5.0", LevelFour()},
+          {"0.6.0", LevelFive()},          {"0.6.1", HoldsTokensAndOperators()},
+          {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
+          {"0.6.4", BoundedFinalize()}};
 }
 
 std::vector<Sample> LevelOne() {

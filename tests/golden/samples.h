@@ -31,11 +31,13 @@ std::vector<Sample> LevelThree();
 std::vector<Sample> LevelFour();
 /// What level 5 adds.
 std::vector<Sample> LevelFive();
-/// What release 0.6.1 added without a new level.
-std::vector<Sample> AddedToLevelFive();
-/// The same of release 0.6.2.
-std::vector<Sample> AddedAgainToLevelFive();
-/// The same of release 0.6.3.
-std::vector<Sample> AddedLastToLevelFive();
+
+struct Release {
+  /// Also of its folder.
+  std::string name;
+  std::vector<Sample> added;
+};
+/// Those after the first that have added to a format, oldest first.
+std::vector<Release> Releases();
 
 }  // namespace ringfort::golden

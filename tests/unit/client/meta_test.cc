@@ -51,6 +51,21 @@ TEST_F(MetaTest, AnyNodeNamesThePrimaryAndItIsRemembered) {
   }
 }
 
+// A lost answer raised the cluster by two levels, and there is no way back.
+TEST_F(MetaTest, EveryTryOfAFinalizeNamesTheLevelThatItIsFor) {
+  proto::Response finalized;
+  finalized.mutable_meta()->mutable_finalized()->set_level(3);
+  AnswerAll(finalized);
+  auto raised = std::make_shared<Awaited<Result<FeatureView>>>();
+  frontend_->FinalizeUpgrade(/*dry_run=*/false, {}, Into(raised));
+  frontend_->TakeNoMore();  // The second step is no new call.
+  EXPECT_EQ(Wait(raised)->level, 3U);
+  ASSERT_EQ(Asked(), 2U);
+  const proto::FinalizeUpgrade& last = cluster_.arrivals.back().request.meta().finalize_upgrade();
+  EXPECT_FALSE(last.dry_run());
+  EXPECT_EQ(last.to_level(), 3U);
+}
+
 TEST_F(MetaTest, CarriesWhoAsksAndNoSession) {
   ASSERT_TRUE(Wait(Change({.kind = NodeChange::Kind::kDrain, .node = 2})).ok());
   const proto::Request& request = cluster_.arrivals.back().request;

@@ -41,8 +41,10 @@ class MetaPrimaryTest : public testing::Test {
       config.nodes.push_back({NodeId(i), "host-" + std::to_string(i) + ":1", "z", 1});
     }
     first_map_ = ring::FirstMap(config, ClusterId{1, 2});
+    MetaOptions options;
+    options.knows = FeatureLevel(3);
     meta_ = std::make_unique<MetaPrimary>(
-        MetaOptions(),
+        options,
         MetaPrimary::Services{
             .self = NodeId(1),
             .control = &loop_,
@@ -229,6 +231,30 @@ class MetaPrimaryTest : public testing::Test {
   std::vector<Status> replies_;
   std::unique_ptr<MetaPrimary> meta_;
 };
+
+TEST_F(MetaPrimaryTest, AFinalizeThatComesTwiceRaisesOneLevel) {
+  meta_->OnLeads(Term(5));
+  loop_.Pass(1s);
+  AnswerAll();
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    proto::NodeReport report;
+    report.set_term(5);
+    report.set_sequence(1);
+    report.set_knows_level(3);
+    meta_->OnReport({NodeId(node), Incarnation{1, 1}, BootNumber(1)}, report);
+  }
+  const auto finalize = [this](std::uint32_t to_level) {
+    proto::MetaRequest request;
+    request.mutable_finalize_upgrade()->set_to_level(to_level);
+    meta_->Handle(std::move(request),
+                  [](const Result<proto::MetaReply>& reply) { EXPECT_TRUE(reply.ok()); });
+    AnswerAll();
+    return Stored()->map.feature_level;
+  };
+  EXPECT_EQ(finalize(1), FeatureLevel(1));
+  EXPECT_EQ(finalize(1), FeatureLevel(1));
+  EXPECT_EQ(finalize(0), FeatureLevel(2)) << "as an older client asks";
+}
 
 // The run: the answer to the first write of all comes when its author leads in a later term and
 // reads the map; taken for news of that term, it lets a second reading begin. The first is over and
