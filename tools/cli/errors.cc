@@ -50,16 +50,20 @@ std::ostream& ErrorsAsJson(std::ostream& err) {
 }
 
 int Fail(std::ostream& err, std::string_view what, const Status& status) {
+  if (AsJson(err) != 0 || status.effect() == Effect::kNotApplied)
+    return FailAsSaid(err, what, status);
+  const char* const effect = status.effect() == Effect::kApplied
+                                 ? "; the write happened"
+                                 : "; whether the write happened is not known (read it back)";
+  return FailAsSaid(err, what, {status.code(), status.message() + effect});
+}
+
+int FailAsSaid(std::ostream& err, std::string_view what, const Status& status) {
   if (AsJson(err) != 0) {
     PrintJson(err, what, status);
-    return ExitCodeOf(status);
+  } else {
+    err << "error: " << what << ": " << status.message() << "\n";
   }
-  err << "error: " << what << ": " << status.message();
-  if (status.effect() == Effect::kUnknown) {
-    err << "; whether the write happened is not known (read it back)";
-  }
-  if (status.effect() == Effect::kApplied) err << "; the write happened";
-  err << "\n";
   return ExitCodeOf(status);
 }
 

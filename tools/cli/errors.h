@@ -26,6 +26,8 @@ ExitCode ExitCodeOf(const Status& status);
 /// Prints the error of doing `what`; the status's message brings the cause and the next step. Of a
 /// failed write it says when it may have happened. Returns ExitCodeOf(status).
 int Fail(std::ostream& err, std::string_view what, const Status& status);
+/// The same for a message that says by itself what may have happened.
+int FailAsSaid(std::ostream& err, std::string_view what, const Status& status);
 
 /// Prints the error of a command line that cli::Parse refused. Returns kUsageError.
 int FailUsage(std::ostream& err, const Status& status);

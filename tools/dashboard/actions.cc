@@ -17,6 +17,7 @@ std::string PlanText(const PlanView& plan, bool dry_run) {
   std::uint64_t bytes = 0;
   for (const PlannedMoveView& move : plan.moves) bytes += move.bytes;
   if (plan.moves.empty() && plan.transfers == 0) {
+    if (!plan.left_alone.empty()) return "no further shard has to move; earlier moves are not over";
     return dry_run ? "nothing would have to move" : "done; nothing has to move";
   }
   std::string text = ctl::Plural(plan.moves.size(), "shard") +

@@ -28,7 +28,8 @@ constexpr std::uint32_t kEvents = 30;
 constexpr std::uint32_t kBusiest = 48;
 
 std::string Failed(const Status& why) {
-  return cli::JsonText({{"error", why.message()}}) + "\n";
+  return cli::JsonText({{"error", why.message()}, {"unknown", why.effect() == Effect::kUnknown}}) +
+         "\n";
 }
 
 /// Of "after=17"; 0 where it says nothing.
@@ -130,8 +131,14 @@ void Dashboard::Work() {
 net::HttpAnswer Dashboard::Act(const Asked& asked) {
   ClientOptions options = options_;
   options.who = asked.who;
-  options.timeout = kActionMax;
-  Result<Client> client = Client::Connect(std::move(options));
+  options.timeout =
+      std::chrono::floor<std::chrono::milliseconds>(asked.at + kActionMax - Clock::now());
+  // The page has stopped waiting for it, and somebody may have decided otherwise since.
+  Result<Client> client =
+      options.timeout.count() > 0
+          ? Client::Connect(std::move(options))
+          : Status(Code::kDeadlineExceeded,
+                   "the order has waited too long behind others (give it again)");
   const Result<std::string> done =
       client.ok() ? RunAction(*client, asked.order) : Result<std::string>(client.status());
   whole_at_ = {};  // It shows what was done.

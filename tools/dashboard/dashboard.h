@@ -46,6 +46,7 @@ class Dashboard final : public server::MorePages {
     /// Of an action: what is to be done; and by whom.
     std::string order = {};
     std::string who = {};
+    Clock::time_point at = Clock::now();
   };
 
   void Work();

@@ -371,6 +371,7 @@ Result<ShardRecoveryView> Client::RecoverShard(std::uint32_t shard, std::uint32_
   if (options.accept_loss) answer.refused.clear();
   if (options.dry_run) return answer;
   if (impl_->cluster.unreadable_shard == shard) return Status(Code::kCorruption, "a bad block");
+  if (!impl_->cluster.refusal.ok()) return impl_->cluster.refusal;
   impl_->cluster.recovered.emplace_back(shard, node, options.accept_loss);
   return answer;
 }

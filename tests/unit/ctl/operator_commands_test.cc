@@ -168,6 +168,15 @@ TEST_F(OperatorCommands, AChangeWithoutAnAnswerMayHaveBeenMade) {
   EXPECT_EQ(outcome.err,
             "error: node drain 3: node 1 did not answer (look at it); whether the change was made "
             "is not known (ringfortctl events shows it; to repeat it is safe)\n");
+  EXPECT_THAT(Ctl({"node", "drain", "3", "--format=json"}).err,
+              testing::ContainsRegex(R"("effect": ?"unknown")"));
+}
+
+TEST_F(OperatorCommands, ARevokeThatWasSentTwiceIsDone) {
+  cluster_->refusal = Status(Code::kNotFound, "no such grant", Effect::kUnknown);
+  EXPECT_EQ(Ctl({"auth", "revoke", "ada"}).code, cli::kDone);
+  cluster_->refusal.set_effect(Effect::kNotApplied);
+  EXPECT_EQ(Ctl({"auth", "revoke", "ada"}).code, cli::kFailed);
 }
 
 TEST_F(OperatorCommands, DrainWaitsUntilTheNodeHoldsNothing) {

@@ -48,6 +48,14 @@ class Recover : public SampleCluster {
   }
 };
 
+// It said "to repeat it is safe". That took node 1, and node 3 made its writes void when it came
+// back.
+TEST_F(Recover, WithoutAnAnswerIsToBeRepeatedOnTheSameNodeOnly) {
+  cluster_->refusal = Status(Code::kUnavailable, "it has ended", Effect::kUnknown);
+  EXPECT_THAT(Ctl({"shard", "1", "recover", "--yes"}).err,
+              HasSubstr("only by shard SHARD recover --node=3"));
+}
+
 TEST_F(Recover, ShowsAllCopiesAndTakesTheNewest) {
   const Outcome dry = Ctl({"shard", "1", "recover", "--dry-run"});
   EXPECT_EQ(dry.code, 0) << dry.err;

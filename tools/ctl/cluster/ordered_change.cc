@@ -9,7 +9,7 @@ namespace {
 
 /// To be said of a plan whose moves may not begin.
 std::string PausedText(Client& client, const PlanView& plan) {
-  if (plan.moves.empty()) return "";
+  if (plan.moves.empty() && plan.left_alone.empty()) return "";
   const Result<ClusterStateView> state = client.ClusterState();
   return state.ok() && state->paused ? ", but moves are paused (ringfortctl rebalance --resume)"
                                      : "";
@@ -55,7 +55,7 @@ int FinishChange(const cli::CommandLine& line, Client& client, Terminal& termina
   if (line.Switch("wait") && !dry_run) {
     Result<std::string> waited =
         WaitForMoves(client, change.goal, *plan, WaitLimit(line), terminal);
-    if (!waited.ok()) return cli::Fail(terminal.err, change.what, waited.status());
+    if (!waited.ok()) return FailWait(terminal, change.what, waited.status());
     summary = *std::move(waited);
   }
   if (as_json) {

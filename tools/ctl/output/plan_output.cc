@@ -62,12 +62,18 @@ Json PlanJson(const PlanView& plan, std::uint32_t shard_count) {
   return json;
 }
 
-int FailChange(Terminal& terminal, std::string_view what, Status status) {
+int FailChange(Terminal& terminal, std::string_view what, const Status& status,
+               const std::string& advice) {
   if (status.effect() != Effect::kUnknown) return cli::Fail(terminal.err, what, status);
-  return cli::Fail(
+  return cli::FailAsSaid(
       terminal.err, what,
-      {status.code(), status.message() + "; whether the change was made is not known (ringfortctl"
-                                         " events shows it; to repeat it is safe)"});
+      {status.code(),
+       status.message() + "; whether the change was made is not known (" + advice + ")",
+       Effect::kUnknown});
+}
+
+int FailWait(Terminal& terminal, std::string_view what, Status status) {
+  return cli::FailAsSaid(terminal.err, what, status.set_effect(Effect::kApplied));
 }
 
 }  // namespace ringfort::ctl

@@ -21,7 +21,11 @@ void PrintPlan(const PlanView& plan, std::uint32_t shard_count,
 /// {"map_version": N, "transfers": N, "moves": [...]}
 Json PlanJson(const PlanView& plan, std::uint32_t shard_count);
 
-/// As cli::Fail, for a change of the cluster that may have been made.
-int FailChange(Terminal& terminal, std::string_view what, Status status);
+/// As cli::Fail, for a change of the cluster that may have been made. `advice` is for when that is
+/// not known.
+int FailChange(Terminal& terminal, std::string_view what, const Status& status,
+               const std::string& advice = "ringfortctl events shows it; to repeat it is safe");
+/// For a change that was made, and a wait for its end that has failed.
+int FailWait(Terminal& terminal, std::string_view what, Status status);
 
 }  // namespace ringfort::ctl

@@ -153,6 +153,14 @@ Status NeedsYes(const std::string& what) {
   return {Code::kConditionFailed, "nothing was changed: " + what};
 }
 
+/// Of two copies that were both begun anew, one makes the other void when they meet, with all that
+/// was written to it.
+std::string AdviceFor(std::uint32_t asked) {
+  const std::string node = std::to_string(asked);
+  return "repeat it only by shard SHARD recover --node=" + node +
+         "; if you take another copy, never start node " + node + " with its directory again";
+}
+
 }  // namespace
 
 std::vector<cli::Flag> RecoverFlags() {
@@ -202,7 +210,7 @@ int RunRecoverShard(const cli::CommandLine& line, Client& client, Terminal& term
   if (does) {
     const RecoverShardOptions real = {.timeout = kCopyMax, .accept_loss = options.accept_loss};
     Result<ShardRecoveryView> done = client.RecoverShard(*shard, prospect->node, real);
-    if (!done.ok()) return FailChange(terminal, what, done.status());
+    if (!done.ok()) return FailChange(terminal, what, done.status(), AdviceFor(prospect->node));
     prospect->found = *std::move(done);
   }
   if (as_json) {
@@ -237,8 +245,8 @@ int RunRecoverLost(const cli::CommandLine& line, Client& client, Terminal& termi
   for (const survey::ShardReport& shard : survey->shards) {
     if (shard.primary != 0) continue;
     // One shard that fails, perhaps each time, must not keep those behind it down.
-    const auto give_up = [&](const Status& why) {
-      FailChange(terminal, what + " of shard " + std::to_string(shard.id), why);
+    const auto give_up = [&](const Status& why, std::uint32_t asked = 0) {
+      FailChange(terminal, what + " of shard " + std::to_string(shard.id), why, AdviceFor(asked));
       failed.push_back(std::to_string(shard.id));
     };
     Result<Prospect> prospect =
@@ -254,7 +262,7 @@ int RunRecoverLost(const cli::CommandLine& line, Client& client, Terminal& termi
       Result<ShardRecoveryView> done =
           client.RecoverShard(shard.id, prospect->node, {.timeout = kCopyMax});
       if (!done.ok()) {
-        give_up(done.status());
+        give_up(done.status(), prospect->node);
         continue;
       }
       prospect->found = *std::move(done);
@@ -336,7 +344,9 @@ int RunDiscardVoid(const cli::CommandLine& line, Client& client, Terminal& termi
   }
   const Result<std::uint32_t> copies =
       dry_run ? 0U : client.DiscardVoid(*shard, node, {.timeout = line.Duration("timeout")});
-  if (!copies.ok()) return FailChange(terminal, what, copies.status());
+  if (!copies.ok())
+    return FailChange(terminal, what, copies.status(),
+                      "ringfortctl doctor shows the copy while it is there");
   if (line.Text("format") == "json") {
     terminal.out << Dumped(
         {{"shard", ShardJson(*shard, shard_count)}, {"node", node}, {"discarded", *copies}});

@@ -60,7 +60,8 @@ int RunTransfer(const cli::CommandLine& line, Client& client, Terminal& terminal
   Status status = client.TransferPrimary(*shard, *node);
   if (!status.ok()) return FailChange(terminal, what, status);
   if (waits) status = WaitForPrimary(client, *shard, *node, line.Duration("timeout"));
-  if (!status.ok()) return cli::Fail(terminal.err, what, status);
+  // An order to transfer may also come to nothing.
+  if (!status.ok()) return cli::FailAsSaid(terminal.err, what, status.set_effect(Effect::kUnknown));
   if (line.Text("format") == "json") {
     terminal.out << Dumped(
         {{"shard", ShardJson(*shard, shard_count)}, {"node", *node}, {"waited", waits}});

@@ -64,7 +64,13 @@ std::optional<std::string> PrefixOf(const cli::CommandLine& line) {
 
 int Change(const cli::CommandLine& line, Client& client, Terminal& terminal,
            const AccessChange& change) {
-  const Result<AccessView> access = client.ChangeAccess(change);
+  Result<AccessView> access = client.ChangeAccess(change);
+  // An earlier try has revoked it, or it never was: it is gone either way.
+  if (access.status().code() == Code::kNotFound && access.status().effect() == Effect::kUnknown) {
+    access = client.Access();
+    if (!access.ok())
+      return FailWait(terminal, "it is revoked; to list what is left", access.status());
+  }
   if (!access.ok()) return FailChange(terminal, line.command(), access.status());
   return Finish(line, terminal, access);
 }
