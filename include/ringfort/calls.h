@@ -63,9 +63,10 @@ using Timeout = std::chrono::milliseconds;
 using StopToken = std::stop_token;
 
 /// In the options of writes: the write goes without what makes it happen once. One that had to be
-/// sent again may then happen twice, and a condition may fail by its own first try. In return the
-/// first write of a client to a shard needs no round through the shard's log beforehand, and nodes
-/// remember nothing of it: for writes that may be repeated, such as a put of the same value.
+/// sent again may then happen twice, even after the call has returned and over a later write; and a
+/// condition may fail by its own first try. In return the first write of a client to a shard needs
+/// no round through the shard's log beforehand, and nodes remember nothing of it: for writes that
+/// may be repeated, such as a put of the same value.
 using AtLeastOnce = bool;
 
 /// Of reads: any replica may answer whose data hold everything that was acknowledged until so long
@@ -408,7 +409,8 @@ struct ClientOptions {
   /// For every write, whatever its own options say.
   AtLeastOnce at_least_once = false;
   /// For reads with `max_age`, and of any replica: those in this zone of the cluster are asked
-  /// first, and among equals those that answer soonest. Empty: the soonest.
+  /// first, and among equals those that answer soonest. Empty: the soonest. One read in 16 goes to
+  /// any replica, so that all stay measured.
   std::string zone = {};
   /// The same reads: when an answer takes longer than is usual there, another replica is asked,
   /// too, and the first answer counts. At most 5 % more requests; the slowest reads get quicker.
@@ -425,7 +427,9 @@ struct ClientOptions {
   /// the nodes know.
   std::function<std::string()> token = nullptr;
   /// Called for each get, scan and write when it has ended, before its answer is given. On the
-  /// client's own thread, which it must not block.
+  /// client's own thread, which it must not block. MultiGet, PutMany and DeleteMany count once for
+  /// each request that they take. A call that the calling thread refuses (see Callback) is not
+  /// reported.
   std::function<void(const CallReport&)> on_call = nullptr;
 };
 

@@ -1,5 +1,6 @@
 // The limits of the data API, in bytes unless the name says otherwise. The client checks them
-// before it sends, the server before it allocates; what is over one is refused with kTooLarge.
+// before it sends, the server before it allocates; what is too large or too many is refused with
+// kTooLarge, the rest with kInvalidArgument.
 #pragma once
 
 #include <cstddef>
