@@ -172,6 +172,11 @@ TEST_F(OperatorCommands, AChangeWithoutAnAnswerMayHaveBeenMade) {
               testing::ContainsRegex(R"("effect": ?"unknown")"));
 }
 
+TEST_F(OperatorCommands, AFinalizeWithoutAnAnswerIsNotToBeRepeatedBlindly) {
+  cluster_->refusal = Status(Code::kDeadlineExceeded, "node 1 did not answer", Effect::kUnknown);
+  EXPECT_THAT(Ctl({"upgrade", "finalize"}).err, HasSubstr("a repeat may raise one more level"));
+}
+
 TEST_F(OperatorCommands, ARevokeThatWasSentTwiceIsDone) {
   cluster_->refusal = Status(Code::kNotFound, "no such grant", Effect::kUnknown);
   EXPECT_EQ(Ctl({"auth", "revoke", "ada"}).code, cli::kDone);

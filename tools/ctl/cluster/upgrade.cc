@@ -5,6 +5,7 @@
 #include "ringfort/admin.h"
 #include "tools/cli/errors.h"
 #include "tools/ctl/output/cluster_text.h"
+#include "tools/ctl/output/plan_output.h"
 
 namespace ringfort::ctl {
 namespace {
@@ -20,7 +21,10 @@ int RunUpgradeFinalize(const cli::CommandLine& line, Client& client, Terminal& t
   const Result<ClusterStateView> before = client.ClusterState();
   if (!before.ok()) return cli::Fail(terminal.err, "upgrade finalize", before.status());
   const Result<FeatureView> after = client.FinalizeUpgrade(dry_run);
-  if (!after.ok()) return cli::Fail(terminal.err, "upgrade finalize", after.status());
+  if (!after.ok()) {
+    return FailChange(terminal, "upgrade finalize", after.status(),
+                      "look at ringfortctl events first: a repeat may raise one more level");
+  }
   const bool raises = after->level != before->features.level;
   if (line.Text("format") == "json") {
     terminal.out << Dumped({{"level", after->level},
