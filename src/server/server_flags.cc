@@ -4,17 +4,13 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cstdio>
-#include <cstdlib>
 #include <sstream>
-#include <string_view>
 #include <system_error>
 #include <vector>
 
 #include "ring/cluster_config.h"
 #include "ring/node_address.h"
-#include "ringfort/version.h"
-#include "rocks/rocks_store.h"
+#include "server/command_line.h"
 #include "server/loop_plan.h"
 
 DEFINE_string(config, "", "the cluster's config file (cluster-configs/*.textproto)");
@@ -158,18 +154,6 @@ DEFINE_uint32(log_segment_mb, 64, "one file of the log, in MiB, 1 to 4096");
 namespace ringfort::server {
 namespace {
 
-/// Those above, by name. Libraries have flags, too.
-std::vector<gflags::CommandLineFlagInfo> OwnFlags() {
-  std::vector<gflags::CommandLineFlagInfo> flags;
-  gflags::GetAllFlags(&flags);
-  std::erase_if(flags, [](const auto& flag) { return flag.filename != __FILE__; });
-  return flags;
-}
-
-Status Wrong(const std::string& what, const std::string& todo) {
-  return Status(Code::kInvalidArgument, what + " (" + todo + ")");
-}
-
 std::vector<std::string> SplitList(const std::string& list) {
   std::vector<std::string> items;
   std::istringstream in(list);
@@ -181,79 +165,23 @@ std::vector<std::string> SplitList(const std::string& list) {
   return items;
 }
 
-[[noreturn]] void PrintHelp() {
-  std::printf(
-      "ringfortd %s: a storage node of a Ringfort cluster\n\n"
-      "  ringfortd --config=FILE --node=ID --data_dir=DIR [FLAG ...]\n"
-      "  ringfortd --join=HOST:PORT,... --node=ID --listen=HOST:PORT [--address=HOST:PORT] "
-      "--data_dir=DIR [FLAG ...]\n"
-      "  ringfortd --data_dir=DIR --bring_back=N [--dry_run]\n"
-      "  ringfortd --data_dir=DIR --accept_old_copies [--dry_run]\n"
-      "  ringfortd --data_dir=DIR --recover_cluster_from_this_copy [--dry_run]\n\n",
-      kVersion);
-  for (const gflags::CommandLineFlagInfo& info : OwnFlags()) {
-    std::printf("  --%s (%s, default %s)\n      %s\n", info.name.c_str(), info.type.c_str(),
-                info.default_value.empty() ? "none" : info.default_value.c_str(),
-                info.description.c_str());
-  }
-  std::exit(0);
-}
-
-// gflags' own parser prints and exits as it likes; ours says one line and which word is wrong.
-Status SetFlags(int argc, char** argv) {
-  const std::vector<gflags::CommandLineFlagInfo> own = OwnFlags();
-  for (int i = 1; i < argc; ++i) {
-    std::string_view word = argv[i];
-    if (word == "--help" || word == "-h") PrintHelp();
-    if (word == "--version") {
-      std::printf("ringfortd %s (%s)\n", kVersion, rocks::RocksVersion().c_str());
-      std::exit(0);
-    }
-    if (!word.starts_with("-") || word == "-" || word == "--") {
-      return Wrong(std::string(word) + ": not a flag", "ringfortd --help lists them");
-    }
-    word.remove_prefix(word.starts_with("--") ? 2 : 1);
-    const std::size_t equals = word.find('=');
-    const std::string name(word.substr(0, equals));
-    const auto flag = std::ranges::find(own, name, &gflags::CommandLineFlagInfo::name);
-    if (flag == own.end()) {
-      return Wrong("--" + name + ": there is no such flag", "ringfortd --help lists them");
-    }
-    std::string value;
-    if (equals != std::string_view::npos) {
-      value = word.substr(equals + 1);
-    } else if (flag->type == "bool") {
-      value = "true";
-    } else if (i + 1 < argc) {
-      value = argv[++i];
-    } else {
-      return Wrong("--" + name + ": it has no value", "write --" + name + "=VALUE");
-    }
-    if (gflags::SetCommandLineOption(name.c_str(), value.c_str()).empty()) {
-      return Wrong("--" + name + "=" + value + ": not a value for this flag",
-                   "it is a " + flag->type);
-    }
-  }
-  return Status::Ok();
-}
-
 // What is done to a stopped node's directory.
 Result<ServerFlags> OfflineFlags() {
   const int kinds = (FLAGS_bring_back != 0 ? 1 : 0) + (FLAGS_accept_old_copies ? 1 : 0) +
                     (FLAGS_recover_cluster_from_this_copy ? 1 : 0);
   if (kinds > 1) {
-    return Wrong(
+    return WrongFlag(
         "more than one of --bring_back, --accept_old_copies and --recover_cluster_from_this_copy "
         "is given",
         "do one after the other");
   }
   if (!FLAGS_config.empty() || !FLAGS_join.empty() || FLAGS_node != 0 || FLAGS_start_empty) {
-    return Wrong(
+    return WrongFlag(
         "--bring_back, --accept_old_copies and --recover_cluster_from_this_copy start no node",
         "give only --data_dir and --dry_run with them");
   }
   if (FLAGS_data_dir.empty()) {
-    return Wrong("--data_dir is missing", "give the directory of the stopped node");
+    return WrongFlag("--data_dir is missing", "give the directory of the stopped node");
   }
   ServerFlags flags;
   flags.data_dir = FLAGS_data_dir;
@@ -266,16 +194,17 @@ Result<ServerFlags> OfflineFlags() {
 
 Status CheckOwnAddress() {
   if (FLAGS_listen.empty()) {
-    return Wrong("--listen is missing", "give this node's own HOST:PORT with --join");
+    return WrongFlag("--listen is missing", "give this node's own HOST:PORT with --join");
   }
   if (const auto wrong = ring::WhyNoAddress(FLAGS_listen)) {
-    return Wrong("--listen=" + FLAGS_listen + ": it " + *wrong,
-                 "give the HOST:PORT of this machine on which the node is to listen");
+    return WrongFlag("--listen=" + FLAGS_listen + ": it " + *wrong,
+                     "give the HOST:PORT of this machine on which the node is to listen");
   }
   const std::string dialed = FLAGS_address.empty() ? FLAGS_listen : FLAGS_address;
   if (const auto wrong = ring::WhyNotDialed(dialed)) {
-    return Wrong((FLAGS_address.empty() ? "--listen=" : "--address=") + dialed + ": it " + *wrong,
-                 "give --address=HOST:PORT, at which clients and the other nodes reach this one");
+    return WrongFlag(
+        (FLAGS_address.empty() ? "--listen=" : "--address=") + dialed + ": it " + *wrong,
+        "give --address=HOST:PORT, at which clients and the other nodes reach this one");
   }
   return Status::Ok();
 }
@@ -284,26 +213,26 @@ Status CheckOwnAddress() {
 Status CheckWay() {
   if (const auto wrong =
           FLAGS_http_listen.empty() ? std::nullopt : ring::WhyNoAddress(FLAGS_http_listen)) {
-    return Wrong("--http_listen=" + FLAGS_http_listen + ": it " + *wrong,
-                 "give a HOST:PORT of this machine, such as 127.0.0.1:7111");
+    return WrongFlag("--http_listen=" + FLAGS_http_listen + ": it " + *wrong,
+                     "give a HOST:PORT of this machine, such as 127.0.0.1:7111");
   }
   if (FLAGS_join.empty()) {
     if (!FLAGS_listen.empty() || !FLAGS_address.empty() || !FLAGS_zone.empty() ||
         FLAGS_weight != 1) {
-      return Wrong("--listen, --address, --zone and --weight go with --join",
-                   "a config says them for its nodes");
+      return WrongFlag("--listen, --address, --zone and --weight go with --join",
+                       "a config says them for its nodes");
     }
     if (!FLAGS_config.empty()) return Status::Ok();
-    return Wrong("--config is missing",
-                 "give the cluster's config file, or --join=HOST:PORT,... for one that runs");
+    return WrongFlag("--config is missing",
+                     "give the cluster's config file, or --join=HOST:PORT,... for one that runs");
   }
   if (!FLAGS_config.empty()) {
-    return Wrong("--config and --join are both given", "a node that joins needs no config");
+    return WrongFlag("--config and --join are both given", "a node that joins needs no config");
   }
   for (const std::string& seed : SplitList(FLAGS_join)) {
     if (const auto wrong = ring::WhyNotDialed(seed)) {
-      return Wrong("--join=" + FLAGS_join + ": '" + seed + "' " + *wrong,
-                   "give HOST:PORT,... of the cluster's nodes");
+      return WrongFlag("--join=" + FLAGS_join + ": '" + seed + "' " + *wrong,
+                       "give HOST:PORT,... of the cluster's nodes");
     }
   }
   return CheckOwnAddress();
@@ -321,15 +250,16 @@ Result<std::map<NodeId, net::Address>> PeersVia() {
     const std::string todo = "give ID=HOST:PORT,... with the ids of other nodes";
     if (equals == item.size() || error != std::errc() || end != id.data() + id.size() ||
         node == 0) {
-      return Wrong(
+      return WrongFlag(
           "--peer_via=" + FLAGS_peer_via + ": '" + item + "' does not begin with a node's id and =",
           todo);
     }
     if (const auto wrong = ring::WhyNotDialed(address)) {
-      return Wrong("--peer_via=" + FLAGS_peer_via + ": '" + address + "' " + *wrong, todo);
+      return WrongFlag("--peer_via=" + FLAGS_peer_via + ": '" + address + "' " + *wrong, todo);
     }
     if (!via.emplace(NodeId(node), *net::ParseAddress(address)).second) {
-      return Wrong("--peer_via=" + FLAGS_peer_via + ": node " + id + " stands there twice", todo);
+      return WrongFlag("--peer_via=" + FLAGS_peer_via + ": node " + id + " stands there twice",
+                       todo);
     }
   }
   return via;
@@ -344,8 +274,8 @@ constexpr std::uint64_t kMemoryLeast = std::uint64_t{128} << 20;
 Status CheckRanges() {
   auto outside = [](const std::string& name, std::uint64_t value, std::uint64_t low,
                     std::uint64_t high) {
-    return Wrong("--" + name + "=" + std::to_string(value) + ": out of range",
-                 "give " + std::to_string(low) + " to " + std::to_string(high));
+    return WrongFlag("--" + name + "=" + std::to_string(value) + ": out of range",
+                     "give " + std::to_string(low) + " to " + std::to_string(high));
   };
   struct Range {
     const char* name;
@@ -389,7 +319,7 @@ Result<MemoryShares> ShareMemory() {
   const std::uint64_t own = usable / FLAGS_nodes_on_machine;
   const std::uint64_t given = std::uint64_t{FLAGS_memory_mb} << 20;
   if (given > usable || (given == 0 && own < kMemoryLeast)) {
-    return Wrong(
+    return WrongFlag(
         "the machine, or this process's control group, has " + std::to_string(usable >> 20) +
             " MiB, and " +
             (given == 0 ? std::to_string(FLAGS_nodes_on_machine) + " node(s) need 128 MiB each"
@@ -404,23 +334,23 @@ Result<MemoryShares> ShareMemory() {
 }  // namespace
 
 Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
-  if (Status status = SetFlags(argc, argv); !status.ok()) return status;
+  if (Status status = SetFlags(argc, argv, __FILE__); !status.ok()) return status;
   if (FLAGS_bring_back != 0 || FLAGS_accept_old_copies || FLAGS_recover_cluster_from_this_copy) {
     return OfflineFlags();
   }
   if (FLAGS_dry_run) {
-    return Wrong(
+    return WrongFlag(
         "--dry_run goes with --bring_back, --accept_old_copies or "
         "--recover_cluster_from_this_copy",
         "leave it out");
   }
   if (Status status = CheckWay(); !status.ok()) return status;
   if (FLAGS_node == 0) {
-    return Wrong("--node is missing", FLAGS_join.empty() ? "give this node's id in the config"
-                                                         : "give an id that no node has yet");
+    return WrongFlag("--node is missing", FLAGS_join.empty() ? "give this node's id in the config"
+                                                             : "give an id that no node has yet");
   }
   if (FLAGS_data_dir.empty()) {
-    return Wrong("--data_dir is missing", "give a directory for this node's data");
+    return WrongFlag("--data_dir is missing", "give a directory for this node's data");
   }
   if (Status status = CheckRanges(); !status.ok()) return status;
   const auto via = PeersVia();
@@ -433,18 +363,18 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   if (FLAGS_durability == "relaxed") {
     flags.durability = wal::Durability::kRelaxed;
   } else if (FLAGS_durability != "synced") {
-    return Wrong("--durability=" + FLAGS_durability + ": unknown", "give synced or relaxed");
+    return WrongFlag("--durability=" + FLAGS_durability + ": unknown", "give synced or relaxed");
   }
   if (FLAGS_reads != "lease" && FLAGS_reads != "readindex") {
-    return Wrong("--reads=" + FLAGS_reads + ": unknown", "give lease or readindex");
+    return WrongFlag("--reads=" + FLAGS_reads + ": unknown", "give lease or readindex");
   }
   if (FLAGS_log_format != "text" && FLAGS_log_format != "json") {
-    return Wrong("--log_format=" + FLAGS_log_format + ": unknown", "give text or json");
+    return WrongFlag("--log_format=" + FLAGS_log_format + ": unknown", "give text or json");
   }
   const std::vector<std::string> levels{"info", "warning", "error"};
   const auto level = std::ranges::find(levels, FLAGS_log_level);
   if (level == levels.end()) {
-    return Wrong("--log_level=" + FLAGS_log_level + ": unknown", "give info, warning or error");
+    return WrongFlag("--log_level=" + FLAGS_log_level + ": unknown", "give info, warning or error");
   }
   if (!FLAGS_otlp.empty()) {
     const auto collector = net::ParseHttpUrl(FLAGS_otlp, "/v1/traces");
@@ -453,10 +383,10 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
     flags.otlp = *collector;
   }
   if (!(FLAGS_trace_share >= 0 && FLAGS_trace_share <= 1)) {  // Nor what is no number.
-    return Wrong("--trace_share: out of range", "give 0 to 1");
+    return WrongFlag("--trace_share: out of range", "give 0 to 1");
   }
   if (FLAGS_trace_share > 0 && FLAGS_otlp.empty()) {
-    return Wrong("--trace_share goes with --otlp", "say where the traces are to go");
+    return WrongFlag("--trace_share goes with --otlp", "say where the traces are to go");
   }
   flags.log_level = static_cast<int>(level - levels.begin());
   flags.log_file = FLAGS_log_file;
