@@ -12,6 +12,9 @@ void Node::Begin(const proto::BootstrapRecord& record) {
   if (Status status = CheckLease(record, options_.liveness.lease); !status.ok()) {
     return services_.on_fatal(status);
   }
+  const std::chrono::milliseconds longest_promise(record.longest_promise_ms());
+  options_.liveness.longest_promise = longest_promise;
+  options_.replica.raft.longest_promise = longest_promise;  // [lease.new-replica]
   const proto::Identity& identity = identity_.get();
   auto map = identity.has_map() ? wire::DecodeMap(identity.map()) : MapOf(record);
   if (!map.ok()) return services_.on_fatal(map.status());
@@ -22,7 +25,7 @@ void Node::Begin(const proto::BootstrapRecord& record) {
   replicas_.TakeRecovery();
   replicas_.Begin(*map);
   map_.Begin(*std::move(map));
-  MakeParts(record);
+  MakeParts();
   map_.Link();
   waiting_for_.Set("its replicas are being loaded (this takes a moment)");
   replicas_.Load(record, [this](const Status& status) {
@@ -31,12 +34,9 @@ void Node::Begin(const proto::BootstrapRecord& record) {
   });
 }
 
-void Node::MakeParts(const proto::BootstrapRecord& record) {
-  LivenessOptions liveness = options_.liveness;
-  liveness.longest_promise =
-      std::max<Duration>(liveness.lease, std::chrono::milliseconds(record.longest_promise_ms()));
+void Node::MakeParts() {
   liveness_ = std::make_unique<Liveness>(
-      liveness, self_.node, self_.boot,
+      options_.liveness, self_.node, self_.boot,
       Liveness::Services{
           services_.loops.front(), services_.transport, &replicas_.loops().cells(),
           replicas_.loops().all(), services_.log, options_.shard_loop.stall_max,

@@ -132,7 +132,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
 
   // begin.cc: from a stored record to running replicas.
   void Begin(const proto::BootstrapRecord& record);
-  void MakeParts(const proto::BootstrapRecord& record);
+  void MakeParts();
   void Run();
   // old_copy.cc: the replicas are loaded; they run once the peers have seen this start.
   void AwaitIntroductions();
@@ -176,7 +176,8 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
                                            const proto::GetNodeStatus& asked) const;
   void FillStatus(proto::NodeStatus* status) const;
 
-  const NodeOptions options_;
+  /// Begin sets the longest promise to the cluster's; nothing else changes.
+  NodeOptions options_;
   const ring::ClusterConfig config_;
   const NodeServices services_;
   const env::PeerIdentity self_;

@@ -37,11 +37,6 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
                                                    kLogCacheLeast, raft.cache_bytes_max);
   raft.election_timeout = flags_.election_timeout;
   raft.lease = flags_.lease;
-  raft.longest_promise = flags_.lease;
-  if (dir_->identity().has_record()) {
-    const std::chrono::milliseconds longest(dir_->identity().record().longest_promise_ms());
-    raft.longest_promise = std::max<Duration>(raft.longest_promise, longest);
-  }
   raft.lease_reads = flags_.lease_reads;
   options.liveness.lease = flags_.lease;
   options.liveness.interval = flags_.heartbeat_interval;
