@@ -119,7 +119,10 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
   }
   if (!IsGenuine(message.from, from)) return;
   NoteUnknownReplica(message.from, from.node);
+  const LogIndex members_before = raft_.members().index;
   raft_.Step(now, message);
+  // A primary may have sent the entry that removes it, and leads until that is committed.
+  if (raft_.members().index != members_before) NoteUnknownReplica(message.from, from.node);
   if (writes_.has_traced()) NoteFollowers(now);
   // Of the acknowledgements of an entry, one commits it. The others need no turn.
   if (!std::holds_alternative<raft::AppendReply>(message.body) || NeedsTurn()) host_->Wake(this);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "features/features.h"
+#include "raft/members.h"
 #include "tests/unit/replica/lone_replica.h"
 
 namespace ringfort::replica {
@@ -54,6 +55,23 @@ TEST_F(LeadingReplica, SaysNothingToAMemberNorOnceItStopsLeading) {
   world_.replica().OnStaleReplicaQuestion(NodeId(3), kStale, world_.Now());
   Confirm();
   EXPECT_TRUE(world_.told.empty());
+}
+
+TEST(FollowingReplica, AcknowledgesTheEntryThatRemovesItsPrimary) {
+  LoneReplica follower({.node = 2});
+  raft::Members members = follower.replica().raft().members();
+  members.voters.erase(members.voters.begin());
+  members.index = LogIndex(1);
+  std::string bytes;
+  raft::AppendMembers(members, &bytes);
+  raft::AppendRequest append;
+  append.entries = {{Term(1), LogIndex(1), raft::EntryKind::kMembers, SharedBytes(bytes)}};
+  follower.Hear(1, Term(1), append);
+  follower.Settle();
+  ASSERT_EQ(follower.replica().raft().members().voters.size(), 2U);
+  const auto sent = follower.TakeMessages();
+  ASSERT_EQ(sent.size(), 1U);
+  EXPECT_EQ(sent[0].to, NodeId(1));
 }
 
 // Simulator seed 397: the shard was begun anew without this primary, on a node where it knows a
