@@ -281,8 +281,12 @@ void Raft::AdvanceCommit(MonotonicTime now) {
 
 LogIndex Raft::HeldByAll() const {
   LogIndex held = std::min(commit_, durable_);
+  // A damaged copy may come to lead, and has only its log for one whose snapshot is not done.
+  const bool are_whole = !damaged_ && std::ranges::none_of(leading_.progress, [](const auto& one) {
+    return one.second.damaged;
+  });
   for (const auto& [id, progress] : leading_.progress) {
-    if (progress.state == Progress::State::kSnapshot) continue;
+    if (progress.state == Progress::State::kSnapshot && are_whole) continue;
     held = std::min(held, progress.counted ? progress.match : LogIndex());
   }
   // Who catches up after one is among them, by its match.

@@ -84,10 +84,22 @@ bool Replica::IsReadElsewhere(const Status& status) {
   return raft_.role() != raft::Role::kPrimary || HandOver(nullptr, host_->Now());
 }
 
+// To an exhausted disk the primary offers nothing.
+bool Replica::LacksRoomForRepair() const {
+  return no_room_for_repair_ || host_->OwnRoom() == storage::DiskRoom::kExhausted;
+}
+
+// A snapshot that is under way, or may be any moment, must not end below the log. One that comes
+// too late after a lack of room is refused for that, and so the log waits for the next.
+bool Replica::IsRepairStuck() const {
+  if (import_ != nullptr || IsReceiving()) return false;
+  return raft_.role() == raft::Role::kPrimary || LacksRoomForRepair();
+}
+
 std::string Replica::RepairWaitsFor() const {
   if (import_ != nullptr || IsReceiving()) return "";
   if (raft_.role() == raft::Role::kPrimary) return "a whole copy that has caught up, to lead";
-  if (no_room_for_repair_) return "room on its disk";
+  if (LacksRoomForRepair()) return "room on its disk";
   if (repair_slot_ == nullptr) return "its turn: a node repairs one copy at a time";
   return "a snapshot of a whole primary";
 }

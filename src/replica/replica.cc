@@ -209,10 +209,11 @@ void Replica::StepDown(MonotonicTime now) {
 
 void Replica::CompactLog(LogIndex flushed, bool pressed) {
   // What cannot be read of the data may be in the log, here or nowhere.
-  if (!damage_.empty()) return;
+  if (is_damaged() && !(pressed && IsRepairStuck())) return;
   LogIndex cut = std::min(flushed, raft_.applied());
   cut = std::min(cut, raft_.kept_for_snapshots(host_->Now()).value_or(cut));
-  if (!pressed) cut = std::min(cut, raft_.replicated_to_all());
+  // From damaged data nobody gets a snapshot.
+  if (!pressed || is_damaged()) cut = std::min(cut, raft_.replicated_to_all());
   if (cut <= raft_.log().base().index) return;
   raft_.TruncatePrefix(cut);
   const raft::LogBase& base = raft_.log().base();

@@ -254,6 +254,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void NoteDamage(const Status& status);
   void SayDamage();
   void ContinueRepair(MonotonicTime now);
+  [[nodiscard]] bool LacksRoomForRepair() const;
+  /// No repair can begin as things are: it leads, or its disk has no room.
+  [[nodiscard]] bool IsRepairStuck() const;
   [[nodiscard]] std::string RepairWaitsFor() const;
   /// Of a read that failed: its data are damaged, and who asks another may get an answer.
   bool IsReadElsewhere(const Status& status);

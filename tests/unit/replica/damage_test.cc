@@ -381,6 +381,68 @@ TEST_F(RepairedFollower, SaysHowMuchRoomItLacks) {
   EXPECT_TRUE(Core().MayVote());
 }
 
+/// A read has met the damage, so it goes on to apply. All members have the log up to 5, of 6.
+class DamagedForLong : public RepairedFollower {
+ protected:
+  void SetUp() override {
+    RepairedFollower::SetUp();
+    follower_.replica().OnDamaged(Status(Code::kCorruption, "block 7 is damaged"));
+    Append(3, {EntryAt(4), EntryAt(5), EntryAt(6)});
+    raft::AppendRequest append;
+    append.previous_index = append.commit = LogIndex(6);
+    append.previous_term = Term(1);
+    append.replicated_to_all = LogIndex(5);
+    follower_.Hear(1, Term(1), append);
+    PassAndSettle();
+  }
+  void LackRoom() {
+    follower_.rooms[NodeId(2)] = storage::DiskRoom::kExhausted;
+    Offer(6);
+    follower_.rooms.clear();
+  }
+  LogIndex Cut(bool pressed) {
+    follower_.replica().CompactLog(LogIndex(6), pressed);
+    return Core().log().base().index;
+  }
+};
+
+// The run: one bad block, and no room for a second copy. The writes of all shards stay in the log,
+// until the disk is full.
+TEST_F(DamagedForLong, WithoutRoomItGivesUpWhatAllOthersHave) {
+  EXPECT_EQ(Cut(/*pressed=*/true), LogIndex(0)) << "its snapshot may be on the way";
+  LackRoom();
+  EXPECT_EQ(Cut(/*pressed=*/false), LogIndex(0)) << "the log is within its budget";
+  EXPECT_EQ(Cut(/*pressed=*/true), LogIndex(5)) << "a member lacks 6";
+}
+
+TEST_F(DamagedForLong, OnAnExhaustedDiskItWaitsForNoOffer) {
+  follower_.rooms[NodeId(2)] = storage::DiskRoom::kExhausted;
+  EXPECT_EQ(Cut(/*pressed=*/true), LogIndex(5));
+}
+
+TEST_F(DamagedForLong, AfterASnapshotThatCameTooLateItsLogWaitsForTheNext) {
+  LackRoom();
+  follower_.replica().CompactLog(LogIndex(4), /*pressed=*/true);
+  proto::SnapshotMessage late = Part();
+  late.mutable_begin()->set_base_index(3);
+  late.mutable_begin()->set_base_term(1);
+  wire::EncodeMembers(Core().members(), late.mutable_begin()->mutable_members());
+  Say(late);
+  EXPECT_EQ(Cut(/*pressed=*/true), LogIndex(4));
+}
+
+TEST(DamagedOnlyCopy, DoesNotKeepAFullLogForEver) {
+  LoneReplica world({.voters = 1});
+  world.Lead();
+  world.replica().OnDamaged(Status(Code::kCorruption, "block 7 is damaged"));
+  world.Ask(OpenRequest());
+  world.Pass(100ms);
+  world.Settle();
+  const raft::Raft& core = world.replica().raft();
+  world.replica().CompactLog(core.applied(), /*pressed=*/true);
+  EXPECT_EQ(core.log().base().index, core.log().last_index());
+}
+
 /// A primary on node 1 of three.
 class PrimaryOfDamaged : public testing::Test {
  protected:
@@ -454,6 +516,30 @@ TEST_F(PrimaryOfDamaged, SendsWhatItHasExportedThoughItsLogIsCutBeyond) {
   world_.Settle();
   ASSERT_GT(raft.log().base().index, exported);
   EXPECT_TRUE(HasBegun());
+}
+
+// The run: the primary dies before the snapshot is done, and the damaged copy is elected. Its log
+// is all that can bring the other one up to date.
+TEST_F(PrimaryOfDamaged, DoesNotSayThatAllHaveWhatOneIsSentASnapshotFor) {
+  world_.hold_exports = true;
+  const raft::Raft& raft = world_.replica().raft();
+  const LogIndex all_have = raft.log().last_index();
+  const auto write = [this] {
+    world_.Ask(OpenRequest());
+    world_.Settle();
+    SayDamaged(3, /*wants=*/false);
+  };
+  write();
+  world_.replica().CompactLog(raft.applied(), /*pressed=*/true);
+  raft::AppendReply refusal;
+  refusal.match = refusal.last_index = all_have;
+  refusal.hint_term = raft.term();
+  refusal.refused_index = all_have + 1;
+  world_.Hear(2, raft.term(), refusal);
+  write();
+  ASSERT_EQ(raft.progress().at(LoneReplica::MemberOn(2)).state, raft::Progress::State::kSnapshot);
+  write();
+  EXPECT_LE(raft.replicated_to_all(), all_have);
 }
 
 TEST_F(PrimaryOfDamaged, HandsItsRoleToNoneOfThem) {
