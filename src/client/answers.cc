@@ -128,6 +128,7 @@ void Engine::OnError(Call* call, const proto::Error& error) {
   }
   if (why.effect() == Effect::kUnknown) call->may_have_happened = true;
   call->last_error = {why.code(), node->Name() + ": " + why.message(), why.effect()};
+  call->last_error.set_retry_after(why.retry_after());
   if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
   if (call->target == Call::Target::kAnyNode) nodes_.Misled(node, call->last_error);
   switch (why.code()) {

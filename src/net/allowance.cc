@@ -40,7 +40,14 @@ Duration Allowance::Take(std::size_t bytes, MonotonicTime now) {
 
 void Allowance::Charge(std::size_t bytes, MonotonicTime now) {
   const std::lock_guard lock(mutex_);
-  bytes_until_ = std::max(bytes_until_, now) + CostOf(bytes, limits_.bytes_per_second);
+  const Duration cost = CostOf(bytes, limits_.bytes_per_second);
+  bytes_until_ = std::max(bytes_until_, now) + cost;
+  answers_until_ = std::max(answers_until_, now) + cost;
+}
+
+Duration Allowance::WaitOfAnswers(MonotonicTime now) const {
+  const std::lock_guard lock(mutex_);
+  return WaitFor(answers_until_, now);
 }
 
 Duration Allowance::WaitOfNext(MonotonicTime now) const {

@@ -40,6 +40,8 @@ class Allowance {
   void Charge(std::size_t bytes, MonotonicTime now);
   /// How long the next one would have to wait, whatever its size.
   [[nodiscard]] Duration WaitOfNext(MonotonicTime now) const;
+  /// The same by what was charged alone: no request has a part in it, however large.
+  [[nodiscard]] Duration WaitOfAnswers(MonotonicTime now) const;
   /// Whether a new one would allow no more than this one.
   [[nodiscard]] bool IsWhole(MonotonicTime now) const;
 
@@ -54,6 +56,7 @@ class Allowance {
   // With mutex_: when what was taken is paid for.
   MonotonicTime requests_until_ = kNever;
   MonotonicTime bytes_until_ = kNever;
+  MonotonicTime answers_until_ = kNever;
   /// When the next one who has to wait may come: else all would come again at once, and again.
   MonotonicTime next_turn_ = kNever;
 };

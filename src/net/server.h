@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/byte_budget.h"
+#include "env/requester.h"
 #include "env/transport.h"
 #include "net/address.h"
 #include "net/allowance.h"
@@ -45,8 +46,7 @@ class Responder {
 /// Who asks.
 struct Caller {
   std::shared_ptr<Responder> responder;
-  /// Of the connection; true once it has ended: nobody waits for the answer.
-  std::shared_ptr<const std::atomic<bool>> caller_left;
+  std::shared_ptr<const env::Requester> requester;
   /// Equal for all connections from one address; of IPv6, from one network of 64 bits. Never 0.
   std::uint64_t address = 0;
   /// Null: nobody has to say who he is.

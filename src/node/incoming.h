@@ -1,7 +1,6 @@
 // What clients ask, as a node takes it.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -20,7 +19,7 @@ struct Incoming {
   /// Called once, on any loop.
   replica::Reply reply;
   /// As in replica::Request.
-  std::shared_ptr<const std::atomic<bool>> caller_left;
+  std::shared_ptr<const env::Requester> requester;
   std::uint64_t address = 0;
   /// Null: whoever reaches the node may do everything.
   std::shared_ptr<const auth::Identity> who = nullptr;
@@ -37,6 +36,8 @@ class IncomingPoints {
   /// As in Incoming.
   [[nodiscard]] virtual const auth::Identity* who() const { return nullptr; }
   [[nodiscard]] virtual bool has_left() const { return false; }
+  /// Whether env::Requester::WaitToRead is above 0.
+  [[nodiscard]] virtual bool must_wait(MonotonicTime /*now*/) const { return false; }
 
   /// Of a get. The value is good inside the call.
   virtual void Answer(std::size_t i, const wire::GotEntry& got) = 0;

@@ -43,7 +43,7 @@ replica::Request ForShard(Incoming&& incoming, MonotonicTime arrived) {
   return {.body = std::move(incoming.request),
           .reply = std::move(incoming.reply),
           .deadline = deadline,
-          .caller_left = std::move(incoming.caller_left),
+          .requester = std::move(incoming.requester),
           .address = incoming.address,
           .owner = owner,
           .arrived = incoming.arrived,
@@ -193,7 +193,8 @@ void Node::SubmitPoints(ShardLoop* loop, IncomingPoints* batch,
     const MonotonicTime deadline = DeadlineOf(point.timeout_ms, arrived);
     OneOfBatch caller(batch, place, arrived);
     replica::Replica* const replica = loop->Find(point.shard);
-    if (replica == nullptr || taken_at >= deadline || batch->has_left()) {
+    if (replica == nullptr || taken_at >= deadline || batch->has_left() ||
+        (!point.put && batch->must_wait(now))) {
       Submit(loop, caller.Unpack(), taken_at);
       now = loop->Now();
       continue;

@@ -4,11 +4,11 @@
 
 namespace ringfort::replica {
 
-Duration OpeningRate::Take(const void* connection, std::uint64_t address, MonotonicTime now) {
-  const std::uint64_t number = reinterpret_cast<std::uintptr_t>(connection);
-  const Duration wait = std::max(connections_.WaitOf(number, now), addresses_.WaitOf(address, now));
+Duration OpeningRate::Take(std::uint64_t connection, std::uint64_t address, MonotonicTime now) {
+  const Duration wait =
+      std::max(connections_.WaitOf(connection, now), addresses_.WaitOf(address, now));
   if (wait > Duration(0)) return wait;
-  connections_.Count(number, now);
+  connections_.Count(connection, now);
   addresses_.Count(address, now);
   return Duration(0);
 }

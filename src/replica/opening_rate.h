@@ -12,9 +12,9 @@ namespace ringfort::replica {
 /// Lives on the replica's loop. Bounded, whoever asks.
 class OpeningRate {
  public:
-  /// Counts a session that is to be opened; or says how long to wait until it may be. Null and 0:
+  /// Counts a session that is to be opened; or says how long to wait until it may be. 0 and 0:
   /// nobody from outside.
-  Duration Take(const void* connection, std::uint64_t address, MonotonicTime now);
+  Duration Take(std::uint64_t connection, std::uint64_t address, MonotonicTime now);
 
  private:
   Pace connections_{16, std::chrono::milliseconds(250)};

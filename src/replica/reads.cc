@@ -1,9 +1,11 @@
 // A replica's reads: when one may be answered, and where it is looked up.
+#include <algorithm>
 #include <utility>
 
 #include "replica/reader.h"
 #include "replica/replica.h"
 #include "ringfort/disk.pb.h"
+#include "ringfort/limits.h"
 #include "wire/status_codec.h"
 
 namespace ringfort::replica {
@@ -18,6 +20,32 @@ constexpr std::size_t kAtOnceBytesMax = std::size_t{64} << 10;
 bool FromAnyReplica(const proto::Request& request) {
   return (request.has_get() && request.get().consistency() == proto::Get::ANY_REPLICA) ||
          (request.has_scan() && request.scan().consistency() == proto::Get::ANY_REPLICA);
+}
+
+/// How far a scan came that was broken off is not known. To copy a byte takes about a nanosecond.
+std::size_t BytesOfTime(Duration took) {
+  return static_cast<std::size_t>(took.count());
+}
+
+/// Many reads are taken before the first has an answer that counts (decision 0031).
+Status CheckAllowance(const Request& read, MonotonicTime now) {
+  const Duration wait = read.requester == nullptr ? Duration(0) : read.requester->WaitToRead(now);
+  if (wait == Duration(0)) return Status::Ok();
+  Status over(Code::kOverloaded,
+              "more was read for this client than may be in a second (wait, ask for less, or raise "
+              "the nodes' --client_mb_per_s)",
+              Effect::kNotApplied);
+  return over.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait));
+}
+
+/// The answer itself counts where it is sent. No read costs more than the largest answer would: the
+/// deleted entries that it passes may be millions, and another's.
+void ChargeUnshown(const Request& read, std::size_t work_bytes, const proto::Response& answer,
+                   MonotonicTime now) {
+  if (read.requester == nullptr || !read.requester->has_limits()) return;
+  const std::size_t cost = std::min(work_bytes, limits::kFrameMax);
+  const std::size_t shown = answer.ByteSizeLong();
+  if (cost > shown) read.requester->Charge(cost - shown, now);
 }
 
 }  // namespace
@@ -198,6 +226,9 @@ void Replica::AnswerNow(Request request, MonotonicTime now) {
     request.reply(TooLateResponse(Effect::kNotApplied));
     return;
   }
+  if (const Status over = CheckAllowance(request, now); !over.ok()) {
+    return request.reply(wire::ErrorResponse(over));
+  }
   load_.CountRead(request.body);
   // The loop has other clients.
   if (request.body.get().keys_size() > kKeysOnLoopMax || answered_bytes_ > kPassBytesMax) {
@@ -206,14 +237,18 @@ void Replica::AnswerNow(Request request, MonotonicTime now) {
   proto::Response response;
   ReadTime time = TimeOf(request, now);
   const MonotonicTime began = host_->Now();
+  std::size_t work_bytes = 0;
   const Status status = AnswerRead(*data_, request.body, storage::ReadDepth::kMemory, &time,
-                                   &response, nullptr, &answered_bytes_);
-  // How far such a scan came is not known. To copy a byte takes about a nanosecond.
-  if (!status.ok() && request.body.has_scan()) {
-    answered_bytes_ += static_cast<std::size_t>((host_->Now() - began).count());
-  }
+                                   &response, nullptr, &work_bytes);
+  answered_bytes_ += work_bytes;
+  if (!status.ok() && request.body.has_scan()) answered_bytes_ += BytesOfTime(host_->Now() - began);
   if (answered_bytes_ > kAtOnceBytesMax) host_->Wake(this);  // A turn begins the count anew.
+  // Of what goes on in the pool, that counts alone.
+  if (status.code() == Code::kTooLarge || (!status.ok() && request.IsOver(host_->Now()))) {
+    ChargeUnshown(request, work_bytes, {}, now);
+  }
   if (!status.ok() || time.is_behind) return OnUnanswered(std::move(request), status);
+  ChargeUnshown(request, work_bytes, response, now);
   load_.CountAnswer(response);
   // To look it up took no longer than to read the clock again would.
   NoteEnd(request, {.began = now, .ended = now, .from_disk = false});
@@ -237,6 +272,7 @@ void Replica::AnswerInPool(Request request) {
     proto::Response response;
     Status status;
     MonotonicTime began;
+    std::size_t work_bytes = 0;
   };
   auto slow = std::make_shared<Slow>();
   slow->began = host_->Now();
@@ -244,12 +280,18 @@ void Replica::AnswerInPool(Request request) {
   slow->request = std::move(request);
   InPool(
       [data = data_, slow, host = host_] {
+        const MonotonicTime began = host->Now();
+        slow->status = CheckAllowance(slow->request, began);
+        if (!slow->status.ok()) return;
         const auto is_over = [slow, host] { return slow->request.IsOver(host->Now()); };
         // Damage is believed of a read from disk that fails twice [member.damage-believed].
         for (int reads = 0; reads == 0 || (reads == 1 && slow->status.code() == Code::kCorruption);
              ++reads) {
           slow->status = AnswerRead(*data, slow->request.body, storage::ReadDepth::kDisk,
-                                    &slow->time, &slow->response, is_over);
+                                    &slow->time, &slow->response, is_over, &slow->work_bytes);
+        }
+        if (slow->status.code() == Code::kDeadlineExceeded) {
+          slow->work_bytes += BytesOfTime(host->Now() - began);
         }
       },
       [this, self = shared_from_this(), slow, read_from = generation_] {
@@ -262,11 +304,12 @@ void Replica::AnswerInPool(Request request) {
                                ? UnreadResponse(slow->status)
                                : NotPrimary(Effect::kNotApplied);
         }
+        ChargeUnshown(slow->request, slow->work_bytes, slow->response, host_->Now());
         load_.CountAnswer(slow->response);
         NoteEnd(slow->request, {.began = slow->began, .ended = host_->Now(), .from_disk = true});
         slow->request.reply(std::move(slow->response));
       },
-      Pool::kRequests, slow->request.caller_left.get());
+      Pool::kRequests, slow->request.requester.get());
 }
 
 proto::Response Replica::UnreadResponse(const Status& status) {

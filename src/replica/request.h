@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "env/requester.h"
 #include "replica/request_times.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
@@ -29,8 +29,8 @@ struct Request {
   /// Called once, on the replica's loop; may submit again.
   Reply reply;
   MonotonicTime deadline = kForever;
-  /// True once who asked has left; may be null.
-  std::shared_ptr<const std::atomic<bool>> caller_left = nullptr;
+  /// Null: nobody from outside.
+  std::shared_ptr<const env::Requester> requester = nullptr;
   /// It leads to room on the disks, as a delete does: a full disk takes it though it puts.
   bool makes_room = false;
   /// Where who asked is, as a number; 0: on this node.
@@ -52,8 +52,7 @@ struct Request {
 
   /// Nobody waits for the answer any more [node.deadline]. Thread-safe.
   [[nodiscard]] bool IsOver(MonotonicTime now) const {
-    return now >= deadline ||
-           (caller_left != nullptr && caller_left->load(std::memory_order_relaxed));
+    return now >= deadline || (requester != nullptr && requester->has_left());
   }
 };
 

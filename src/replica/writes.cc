@@ -85,7 +85,8 @@ void Replica::SubmitWrite(Request write) {
   if (write.body.has_open_session()) {
     // Tries that can open nothing do not count: a client makes many while it looks for a primary.
     if (raft_.role() != raft::Role::kPrimary) return write.reply(NotPrimary(Effect::kNotApplied));
-    const Duration wait = opening_rate_.Take(write.caller_left.get(), write.address, host_->Now());
+    const std::uint64_t connection = write.requester == nullptr ? 0 : write.requester->number();
+    const Duration wait = opening_rate_.Take(connection, write.address, host_->Now());
     if (wait > Duration(0)) return write.reply(wire::ErrorResponse(TooManySessions(wait)));
   }
   if (writes_.Add(std::move(write))) host_->Wake(this);

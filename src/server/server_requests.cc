@@ -15,8 +15,9 @@ class Server::Points final : public node::IncomingPoints {
 
   [[nodiscard]] const wire::PointRequests& points() const override { return batch_.points; }
   [[nodiscard]] const auth::Identity* who() const override { return batch_.who.get(); }
-  [[nodiscard]] bool has_left() const override {
-    return batch_.caller_left->load(std::memory_order_relaxed);
+  [[nodiscard]] bool has_left() const override { return batch_.requester->has_left(); }
+  [[nodiscard]] bool must_wait(MonotonicTime now) const override {
+    return batch_.requester->WaitToRead(now) > Duration(0);
   }
   void Answer(std::size_t i, const wire::GotEntry& got) override {
     batch_.responder->Send(batch_.points.IdOf(i), got);
@@ -80,7 +81,7 @@ node::Incoming Server::ForNode(net::IncomingRequest&& request, MonotonicTime beg
   };
   return {std::move(request.request),
           std::move(reply),
-          std::move(request.caller_left),
+          std::move(request.requester),
           request.address,
           std::move(request.who),
           begin,

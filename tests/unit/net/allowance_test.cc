@@ -45,6 +45,15 @@ TEST(Allowance, OfScans) {
   EXPECT_EQ(allowance.Take(1, At(0)), Duration(0));
 }
 
+// Else a large get would be refused for its own size, each time that it comes.
+TEST(Allowance, ARequestHasNoPartInWhatAnswersHaveUsedUp) {
+  Allowance allowance({.bytes_per_second = 1000});
+  EXPECT_EQ(allowance.Take(5000, At(0)), Duration(0));
+  EXPECT_EQ(allowance.WaitOfAnswers(At(0)), Duration(0));
+  allowance.Charge(3000, At(0));
+  EXPECT_EQ(allowance.WaitOfAnswers(At(0)), milliseconds(2000));
+}
+
 TEST(Allowances, AreNotFilledByDialingAnew) {
   Allowances allowances({.bytes_per_second = 1000});
   EXPECT_EQ(allowances.Of("a", At(0))->Take(5000, At(0)), Duration(0));

@@ -153,14 +153,14 @@ void LoneReplica::DamageData() {
 }
 
 std::shared_ptr<Answer> LoneReplica::Ask(proto::Request request, Duration timeout, bool makes_room,
-                                         std::shared_ptr<const std::atomic<bool>> caller_left) {
+                                         std::shared_ptr<const env::Requester> requester) {
   auto answer = std::make_shared<Answer>();
   replica_->Submit({std::move(request),
                     [answer](proto::Response response) {
                       ++answer->calls;
                       answer->response = std::move(response);
                     },
-                    now_ + timeout, std::move(caller_left), makes_room});
+                    now_ + timeout, std::move(requester), makes_room});
   return answer;
 }
 

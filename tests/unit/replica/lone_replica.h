@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -28,6 +27,19 @@ struct Answer {
 
   [[nodiscard]] Code code() const { return static_cast<Code>(response.error().code()); }
   [[nodiscard]] Effect effect() const { return static_cast<Effect>(response.error().effect()); }
+};
+
+/// A client with limits, which the test keeps.
+struct SomeRequester final : env::Requester {
+  [[nodiscard]] std::uint64_t number() const override { return 1; }
+  [[nodiscard]] bool has_left() const override { return left; }
+  [[nodiscard]] bool has_limits() const override { return true; }
+  [[nodiscard]] Duration WaitToRead(MonotonicTime) const override { return wait; }
+  void Charge(std::size_t bytes, MonotonicTime) const override { charged += bytes; }
+
+  bool left = false;
+  Duration wait{0};
+  mutable std::size_t charged = 0;
 };
 
 struct LoneReplicaSetup {
@@ -87,7 +99,7 @@ class LoneReplica final : public Host {
   /// Submits a request. The answer is filled in when it comes.
   std::shared_ptr<Answer> Ask(proto::Request request, Duration timeout = std::chrono::hours(1),
                               bool makes_room = false,
-                              std::shared_ptr<const std::atomic<bool>> caller_left = nullptr);
+                              std::shared_ptr<const env::Requester> requester = nullptr);
 
   [[nodiscard]] Replica& replica() { return *replica_; }
   [[nodiscard]] LivenessCell& cell() { return cell_; }

@@ -194,10 +194,10 @@ TEST_F(NewerPrimary, SaysWhichVersionAConditionMet) {
 }
 
 TEST_F(Primary, TakesSessionsOfOneConnectionAtAPace) {
-  const auto caller_left = std::make_shared<const std::atomic<bool>>(false);
+  const auto requester = std::make_shared<SomeRequester>();
   std::vector<std::shared_ptr<Answer>> flood;
   for (int i = 0; i < 16'000; ++i) {
-    flood.push_back(world_.Ask(OpenRequest(), std::chrono::hours(1), false, caller_left));
+    flood.push_back(world_.Ask(OpenRequest(), std::chrono::hours(1), false, requester));
   }
   const auto other = world_.Ask(OpenRequest());
   Commit();
@@ -210,9 +210,9 @@ TEST_F(Primary, TakesSessionsOfOneConnectionAtAPace) {
 // A client that tried again and again while a shard had no majority was told that it floods.
 TEST_F(Primary, ThatHasSteppedDownCountsNoSessions) {
   world_.replica().StepDown(world_.Now());
-  const auto caller_left = std::make_shared<const std::atomic<bool>>(false);
+  const auto requester = std::make_shared<SomeRequester>();
   for (int i = 0; i < 20; ++i) {
-    const auto open = world_.Ask(OpenRequest(), std::chrono::hours(1), false, caller_left);
+    const auto open = world_.Ask(OpenRequest(), std::chrono::hours(1), false, requester);
     world_.RunReadyPasses();
     ExpectNotPrimary(*open, Effect::kNotApplied);
   }
@@ -356,10 +356,55 @@ TEST_F(Primary, AWriteThatIsLateBeforeItIsProposedNeverHappens) {
   EXPECT_EQ(world_.replica().raft().log().last_index(), LogIndex(2));
 }
 
+// The run: 150 bytes ask for one large value many times, or for its key alone.
+TEST_F(Primary, WhatIsReadCountsThoughTheAnswerDoesNotShowIt) {
+  constexpr std::size_t kValue = 4 << 20;
+  AskPut("a", std::string(kValue, 'v'));
+  Commit();
+  Lease();
+  const auto charged = [&](const proto::Request& request, Code expected) {
+    const auto requester = std::make_shared<SomeRequester>();
+    const auto answer = world_.Ask(request, std::chrono::hours(1), false, requester);
+    world_.Settle();
+    EXPECT_EQ(answer->calls, 1);
+    EXPECT_EQ(answer->code(), expected);
+    return requester->charged;
+  };
+  proto::Request get = GetRequest("a");
+  EXPECT_EQ(charged(get, Code::kOk), 0U);
+  const proto::Key key = get.get().keys(0);
+  for (int i = 0; i < 4; ++i) *get.mutable_get()->add_keys() = key;
+  EXPECT_GT(charged(get, Code::kTooLarge), 3 * kValue);
+  proto::Request scan;
+  scan.mutable_scan()->set_shard_key(key.shard_key());
+  scan.mutable_scan()->set_keys_only(true);
+  EXPECT_GT(charged(scan, Code::kOk), kValue - 100);
+}
+
+TEST_F(PrimaryWithColdCache, NothingIsReadForWhoHasHadTooMuchMeanwhile) {
+  AskPut("a", "1");
+  Commit();
+  Lease();
+  const auto requester = std::make_shared<SomeRequester>();
+  const auto in_pool = world_.Ask(GetRequest("a"), std::chrono::hours(1), false, requester);
+  world_.RunReadyPasses();
+  ASSERT_EQ(in_pool->calls, 0);
+  requester->wait = std::chrono::seconds(3);
+  const auto on_loop = world_.Ask(GetRequest("a"), std::chrono::hours(1), false, requester);
+  world_.RunReadyPasses();
+  EXPECT_EQ(on_loop->calls, 1);
+  world_.Settle();
+  for (const auto& answer : {in_pool, on_loop}) {
+    EXPECT_EQ(answer->code(), Code::kOverloaded);
+    EXPECT_EQ(answer->effect(), Effect::kNotApplied);
+    EXPECT_EQ(answer->response.error().retry_after_ms(), 3000U);
+  }
+}
+
 TEST_F(PrimaryWithColdCache, WhatNobodyWaitsForIsNotDone) {
-  const auto caller_left = std::make_shared<std::atomic<bool>>(false);
+  const auto requester = std::make_shared<SomeRequester>();
   const auto ask = [&](proto::Request request) {
-    return world_.Ask(std::move(request), std::chrono::hours(1), false, caller_left);
+    return world_.Ask(std::move(request), std::chrono::hours(1), false, requester);
   };
   AskPut("a", "1");
   Commit();
@@ -369,7 +414,7 @@ TEST_F(PrimaryWithColdCache, WhatNobodyWaitsForIsNotDone) {
   EXPECT_EQ(read->calls, 0) << "it waits for its turn in the pool";
   const LogIndex last = world_.replica().raft().log().last_index();
   const auto write = ask(WriteRequest(session_, ++sequence_, {Put("a", "2")}));
-  caller_left->store(true);
+  requester->left = true;
   Commit();
   for (const auto& answer : {read, write}) {
     EXPECT_EQ(answer->calls, 1);
