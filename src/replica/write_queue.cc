@@ -46,7 +46,8 @@ void WriteQueue::OnLogged(LogIndex index, MonotonicTime now) {
 
 void WriteQueue::OnReplicated(NodeId follower, LogIndex match, MonotonicTime now) {
   for (const PendingWrite& write : proposed_) {
-    if (write.trace == nullptr || match < write.index) continue;
+    if (match < write.index) return;
+    if (write.trace == nullptr) continue;
     auto& followers = write.trace->followers;
     const auto is_it = [follower](const auto& noted) { return noted.first == follower; };
     if (std::ranges::none_of(followers, is_it)) followers.emplace_back(follower, now);

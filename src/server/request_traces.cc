@@ -74,6 +74,7 @@ bool RequestTraces::PassOver() {
 
 std::shared_ptr<TracedRequest> RequestTraces::Begin(const proto::Request& request, const char* kind,
                                                     MonotonicTime now) {
+  if (request.has_get_map()) return nullptr;  // Nobody is denied it: see End.
   const proto::TraceContext& context = request.trace();
   const bool is_asked = context.sampled() && context.trace_id().size() == kTraceIdBytes &&
                         context.parent_id().size() == kSpanIdBytes;
@@ -95,7 +96,10 @@ std::shared_ptr<TracedRequest> RequestTraces::Begin(const proto::Request& reques
 std::vector<proto::TraceStep> RequestTraces::End(const TracedRequest& traced, MonotonicTime now,
                                                  const proto::Response& response) const {
   std::vector<proto::TraceStep> steps = StepsOf(traced, options_.node, now);
-  if (options_.exporter != nullptr) Export(traced, steps, now, response);
+  // Else who may do nothing could fill the exporter's queue, and the spans of others are dropped.
+  const auto code = static_cast<Code>(response.error().code());
+  const bool is_denied = code == Code::kPermissionDenied || code == Code::kUnauthenticated;
+  if (options_.exporter != nullptr && !is_denied) Export(traced, steps, now, response);
   if (!traced.is_asked) steps.clear();
   return steps;
 }

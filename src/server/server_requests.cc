@@ -67,16 +67,13 @@ node::Incoming Server::ForNode(net::IncomingRequest&& request, MonotonicTime beg
   std::shared_ptr<replica::RequestTrace> times;
   if (traced != nullptr) times = {traced, &traced->times};
   auto reply = [this, responder = std::move(request.responder), id = request.request_id, begin,
-                kind, traced](const proto::Response& response) {
-    std::vector<proto::TraceStep> steps;
-    if (traced != nullptr) steps = traces_->End(*traced, net::MonotonicNow(), response);
-    if (steps.empty()) {
-      responder->Send(id, response);
-    } else {
-      proto::Response told = response;
-      told.mutable_trace()->Add(steps.begin(), steps.end());
-      responder->Send(id, told);
+                kind, traced](proto::Response&& response) {
+    if (traced != nullptr) {
+      for (proto::TraceStep& step : traces_->End(*traced, net::MonotonicNow(), response)) {
+        *response.add_trace() = std::move(step);
+      }
     }
+    responder->Send(id, response);
     meter_.Count(kind, net::MonotonicNow() - begin, response);
   };
   return {std::move(request.request),

@@ -96,6 +96,26 @@ TEST(RequestTracesTest, TellWhoAskedWhereTheTimeWent) {
                                  "answer 3 6 1"));
 }
 
+TEST(RequestTracesTest, WhatIsDeniedDoesNotPushOutTheTracesOfOthers) {
+  const net::SystemWallClock wall;
+  TraceExporter exporter({.collector = *net::ParseHttpUrl("http://127.0.0.1:1", "/v1/traces"),
+                          .node = NodeId(3),
+                          .cluster = [] { return "test"; },
+                          .say = [](const std::string&) {}});
+  const RequestTraces traces({.node = NodeId(3), .exporter = &exporter, .wall = &wall});
+  TracedRequest traced;
+  traced.arrived = At(0);
+  proto::Response response;
+  const auto flood = [&](Code code) {
+    response.mutable_error()->set_code(static_cast<std::uint32_t>(code));
+    for (std::size_t i = 0; i < TraceExporter::kWaitingMax; ++i)
+      traces.End(traced, At(1), response);
+    return exporter.dropped();
+  };
+  EXPECT_EQ(flood(Code::kPermissionDenied), 0U);
+  EXPECT_GT(flood(Code::kNotPrimary), 0U);
+}
+
 TEST(RequestTracesTest, AShareOfTheOthersIsDrawnButNotTooMany) {
   RequestTraces all({.node = NodeId(1), .share = 1});
   RequestTraces some({.node = NodeId(1), .share = 0.1});
