@@ -67,6 +67,20 @@ function(ringfort_program name)
   ringfort_compile_options(${name})
 endfunction()
 
+# ringfort_share_headers(PROGRAMS ... HEADERS ...): for many programs of one file each, which a unity build does not
+# help (decision 0023). The headers are compiled once, with the options of the first program; the others have those, too.
+function(ringfort_share_headers)
+  cmake_parse_arguments(ARG "" "" "PROGRAMS;HEADERS" ${ARGN})
+  if(NOT CMAKE_UNITY_BUILD)
+    return()
+  endif()
+  list(POP_FRONT ARG_PROGRAMS first)
+  target_precompile_headers(${first} PRIVATE ${ARG_HEADERS})
+  foreach(program IN LISTS ARG_PROGRAMS)
+    target_precompile_headers(${program} REUSE_FROM ${first})
+  endforeach()
+endfunction()
+
 # ringfort_test(NAME SOURCES ... LINKS ... [TIMEOUT SECONDS] [LABELS ...] [SERIAL] [PARTS N]): a GoogleTest binary
 # that is one ctest test. Sources are relative to the calling folder. It is labelled with its suite, the
 # folder of tests/ that it lives in. SERIAL: it measures time or starts nodes, so nothing runs beside it.

@@ -14,10 +14,13 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
       SOURCES ${test}_test.cc
       LINKS ringfort_local_cluster ringfort_bench ringfort_net ringfort_wire
       TIMEOUT 300 SERIAL)
+    list(APPEND programs integration_${test})
   endforeach()
+  ringfort_share_headers(PROGRAMS ${programs} HEADERS <gmock/gmock.h> <filesystem> <fstream> <thread> local_cluster.h)
   # These mostly wait, and measure no time: they share the machine, unless a sanitizer needs all of it.
   if(NOT RINGFORT_SANITIZE)
-    foreach(test addresses bad_input damaged_data growth loops lost_directory many_tables old_copy recovery verify)
+    foreach(test accounting addresses bad_input damaged_data full_disk growth loops lost_directory many_tables old_copy
+                 process recovery snapshot trust verify)
       set_tests_properties(integration_${test} PROPERTIES RUN_SERIAL FALSE)
     endforeach()
   endif()

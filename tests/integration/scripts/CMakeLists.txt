@@ -1,5 +1,5 @@
-# The scripts that a newcomer types, typed by tests, with the binaries of this build. They start nodes, some
-# on the ports of cluster-configs/local-3.textproto, so nothing runs beside them.
+# The scripts that a newcomer types, typed by tests, with the binaries of this build. They judge no speed, so
+# they share the machine, unless a sanitizer needs all of it.
 if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -19,7 +19,12 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   add_test(NAME tools_on_a_cluster
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tools_test.py ${PROJECT_SOURCE_DIR} ${python_package})
   add_test(NAME quickstart COMMAND ${PROJECT_SOURCE_DIR}/scripts/quickstart)
-  set_tests_properties(bench_script build_script cluster_script on_a_terminal readme_tour quickstart
-    tools_on_a_cluster PROPERTIES LABELS integration RUN_SERIAL ON TIMEOUT 300
+  # Those of cluster-configs/local-3.textproto.
+  set(on_fixed_ports bench_script on_a_terminal readme_tour quickstart tools_on_a_cluster)
+  set_tests_properties(${on_fixed_ports} PROPERTIES RESOURCE_LOCK fixed_ports)
+  set_tests_properties(${on_fixed_ports} build_script cluster_script PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
+  if(RINGFORT_SANITIZE)
+    set_tests_properties(${on_fixed_ports} cluster_script PROPERTIES RUN_SERIAL ON)
+  endif()
 endif()

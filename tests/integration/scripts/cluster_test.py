@@ -3,9 +3,11 @@
 usage: cluster_test.py ROOT       (RINGFORT_BIN_DIR names the folder of the binaries)
 """
 
+import contextlib
 import json
 import os
 import pathlib
+import random
 import socket
 import subprocess
 import sys
@@ -15,16 +17,15 @@ import unittest
 CLUSTER = pathlib.Path(sys.argv.pop(1)).resolve() / "scripts/cluster"
 
 
-def FreePorts(count):
-    """Ports that nobody listens on now, all different."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
-    finally:
-        for each in sockets:
-            each.close()
+def ClaimPort(test):
+    """As tools/chaos/free_port.cc: below those that the kernel gives to outgoing connections, and claimed by its UDP twin."""
+    while True:
+        address = ("127.0.0.1", random.randrange(15_000, 32_000))
+        claim = test.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        with contextlib.suppress(OSError), socket.socket() as probe:
+            claim.bind(address)
+            probe.bind(address)
+            return address[1]
 
 
 class ClusterTest(unittest.TestCase):
@@ -33,7 +34,7 @@ class ClusterTest(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.home = pathlib.Path(folder.name, "cluster")
         self.config = pathlib.Path(folder.name, "three.textproto")
-        self.ports = FreePorts(3)
+        self.ports = [ClaimPort(self) for _ in range(3)]
         self.config.write_text('cluster_name: "scripts-test"\nshards: 8\n' + "".join(
             f'nodes {{ id: {i} address: "127.0.0.1:{port}" zone: "z{i}" }}\n'
             for i, port in enumerate(self.ports, 1)))
