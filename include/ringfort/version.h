@@ -3,6 +3,6 @@
 
 namespace ringfort {
 
-inline constexpr char kVersion[] = "0.6.4";
+inline constexpr char kVersion[] = "0.7.0";
 
 }  // namespace ringfort

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <limits>
+#include <numeric>
+#include <queue>
 
 #include "base/check.h"
 #include "features/features.h"
@@ -20,6 +22,22 @@ constexpr std::uint32_t kWithNumbers = 2;
 constexpr std::uint32_t kWithOwner = 3;
 /// More than any outcome has.
 constexpr std::uint32_t kNumbersMax = limits::kBatchIncrementsMax;
+
+/// Not by sizeof: every replica must get the same, whatever has compiled it.
+std::size_t WeightOf(const Outcome& outcome) {
+  return 64 + 8 * outcome.numbers.size();
+}
+
+template <typename Iterator>
+std::size_t WeightOf(Iterator first, Iterator last) {
+  return std::accumulate(first, last, std::size_t{0}, [](std::size_t sum, const auto& kept) {
+    return sum + WeightOf(kept.second);
+  });
+}
+
+std::size_t WeightOf(const Session& session) {
+  return WeightOf(session.outcomes.begin(), session.outcomes.end());
+}
 
 }  // namespace
 
@@ -98,6 +116,8 @@ bool Session::CanHaveReached(Sequence first_unanswered) const {
 }
 
 void Sessions::Load(SessionId id, Session session) {
+  outcome_bytes_ += WeightOf(session);
+  staged_outcome_bytes_ = outcome_bytes_;
   sessions_[id] = std::move(session);
   Place(id, StandingOf(id));
 }
@@ -128,18 +148,59 @@ void Sessions::Open(SessionId id, SessionTime now, Leaves leaves, std::uint64_t 
   Expire(now, leaves, id);
 }
 
-Session* Sessions::Use(SessionId id, Sequence first_unanswered, SessionTime now) {
+const Session* Sessions::Use(SessionId id, Sequence first_unanswered, SessionTime now) {
   if (Find(id) == nullptr) return nullptr;
   Session& session = Stage(id, now);
   if (first_unanswered > session.first_unanswered) {
     session.first_unanswered = first_unanswered;
-    session.outcomes.erase(session.outcomes.begin(),
-                           session.outcomes.lower_bound(first_unanswered));
+    const auto answered_end = session.outcomes.lower_bound(first_unanswered);
+    staged_outcome_bytes_ -= WeightOf(session.outcomes.begin(), answered_end);
+    session.outcomes.erase(session.outcomes.begin(), answered_end);
   }
   return &session;
 }
 
+void Sessions::AddOutcome(SessionId id, Sequence sequence, Outcome outcome) {
+  const auto [kept, is_new] = staged_.at(id)->outcomes.emplace(sequence, std::move(outcome));
+  if (is_new) staged_outcome_bytes_ += WeightOf(kept->second);
+}
+
+// It looks at every session; the eighth that it frees makes that rare.
+void Sessions::Evict(SessionId spared, SessionTime now) {
+  struct Owner {
+    std::size_t bytes = 0;
+    std::set<LastUse> sessions;
+  };
+  std::map<std::uint64_t, Owner> owners;
+  std::vector<SessionId> abandoned;
+  for (const auto& [id, standing] : standings_) {
+    const Session& session = *Find(id);
+    if (session.outcomes.empty()) continue;
+    if (session.last_used + kAbandonedAfterUs < now) {
+      abandoned.push_back(id);
+      continue;
+    }
+    Owner& owner = owners[session.owner];
+    owner.bytes += WeightOf(session);
+    if (id != spared) owner.sessions.emplace(session.last_used, id);
+  }
+  for (const SessionId id : abandoned) Forget(id);
+
+  std::priority_queue<std::pair<std::size_t, std::uint64_t>> heaviest;
+  for (const auto& [name, owner] : owners) heaviest.emplace(owner.bytes, name);
+  while (staged_outcome_bytes_ > kOutcomeBytesMax / 8 * 7 && !heaviest.empty()) {
+    const auto [bytes, name] = heaviest.top();
+    heaviest.pop();
+    std::set<LastUse>& sessions = owners.at(name).sessions;
+    if (sessions.empty()) continue;
+    const SessionId id = sessions.extract(sessions.begin()).value().second;
+    heaviest.emplace(bytes - WeightOf(*Find(id)), name);
+    Forget(id);
+  }
+}
+
 void Sessions::Forget(SessionId id) {
+  staged_outcome_bytes_ -= WeightOf(*Find(id));
   staged_[id] = std::nullopt;
   SetStanding(id, std::nullopt);
 }
@@ -223,6 +284,7 @@ void Sessions::Count(std::uint64_t owner, bool is_more) {
 
 void Sessions::Discard() {
   staged_.clear();
+  staged_outcome_bytes_ = outcome_bytes_;
   for (; !before_.empty(); before_.pop_back()) Place(before_.back().first, before_.back().second);
 }
 
@@ -231,6 +293,9 @@ void Sessions::Commit() {
     const auto old = sessions_.find(id);
     const auto [changed, first_change] = unwritten_.try_emplace(id, old == sessions_.end());
     if (session.has_value()) {
+      // Room for outcomes that are answered is in no bound.
+      auto& outcomes = session->outcomes;
+      if (outcomes.capacity() > 2 * outcomes.size() + 2) outcomes.shrink_to_fit();
       sessions_[id] = std::move(*session);
       continue;
     }
@@ -238,6 +303,7 @@ void Sessions::Commit() {
     if (changed->second) unwritten_.erase(changed);  // Nobody ever stored it.
   }
   staged_.clear();
+  outcome_bytes_ = staged_outcome_bytes_;
   before_.clear();
 }
 

@@ -30,6 +30,11 @@ inline constexpr std::size_t kSessionsMax = 8192;
 /// A session that is not used for so much session time is forgotten when the next is opened: 24
 /// hours.
 inline constexpr std::uint64_t kSessionLifetimeUs = std::uint64_t{24} * 3600 * 1'000'000;
+/// What the outcomes of a shard's sessions may weigh together [session.outcomes-bounded]: about
+/// their memory. 64 sessions with all the unfinished writes that one may have.
+inline constexpr std::size_t kOutcomeBytesMax = std::size_t{4} << 20;
+/// A client that lives has its outcomes forgotten before so much session time is over: 15 minutes.
+inline constexpr std::uint64_t kAbandonedAfterUs = std::uint64_t{15} * 60 * 1'000'000;
 
 /// A client ends at most so many writes that its shard never hears of, before one that it does: a
 /// higher leap is no client's.
@@ -86,7 +91,13 @@ class Sessions {
   void Open(SessionId id, SessionTime now, Leaves leaves, std::uint64_t owner = 0);
   /// Null when there is no such session. Marks it as used, and as below `first_unanswered`
   /// answered.
-  Session* Use(SessionId id, Sequence first_unanswered, SessionTime now);
+  const Session* Use(SessionId id, Sequence first_unanswered, SessionTime now);
+  /// Of a session that was used since the last Commit.
+  void AddOutcome(SessionId id, Sequence sequence, Outcome outcome);
+  /// Beyond kOutcomeBytesMax, forgets sessions until an eighth of that is free; never `spared`.
+  void BoundOutcomes(SessionId spared, SessionTime now) {
+    if (staged_outcome_bytes_ > kOutcomeBytesMax) Evict(spared, now);
+  }
 
   void Commit();
   void Discard();
@@ -110,6 +121,7 @@ class Sessions {
   Session& Stage(SessionId id, SessionTime now);
   void Forget(SessionId id);
   void Expire(SessionTime now, Leaves leaves, SessionId newest);
+  void Evict(SessionId spared, SessionTime now);
 
   // Order. Writes do not touch it: a session keeps the standing it had when it was last looked at,
   // and that is put right once the session comes first.
@@ -128,6 +140,9 @@ class Sessions {
   std::map<SessionId, std::optional<Session>> staged_;
   /// What has changed since it was written; whether the session is new since then.
   std::map<SessionId, bool> unwritten_;
+  /// What all outcomes weigh, without and with what is staged.
+  std::size_t outcome_bytes_ = 0;
+  std::size_t staged_outcome_bytes_ = 0;
 
   // Staged changes are in it, and `before_` takes them back.
   std::map<SessionId, Standing> standings_;

@@ -256,7 +256,7 @@ Result<Outcome> StateMachine::ApplyWrite(LogIndex index, const wire::Command& co
     sessions_.Use(id, first_unanswered, staged_times_.session);
     return outcome;
   }
-  Session* session = sessions_.Use(id, first_unanswered, staged_times_.session);
+  const Session* session = sessions_.Use(id, first_unanswered, staged_times_.session);
   const std::size_t increments = IncrementsOf(write);
   if (session->outcomes.size() >= limits::kUnfinishedWritesMax ||
       (increments > 1 && NumbersOf(*session) + increments > kSessionNumbersMax)) {
@@ -266,7 +266,10 @@ Result<Outcome> StateMachine::ApplyWrite(LogIndex index, const wire::Command& co
   if (!outcome.ok()) return outcome.status();
   outcome->write = hash;
   if (hash == 0) outcome->version = index;  // As release 0.1.0 has it.
-  session->outcomes.emplace(sequence, *outcome);
+  sessions_.AddOutcome(id, sequence, *outcome);
+  if (command.level >= features::kBoundedOutcomes) {
+    sessions_.BoundOutcomes(id, staged_times_.session);
+  }
   return outcome;
 }
 

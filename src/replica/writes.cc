@@ -77,6 +77,9 @@ void SetWrite(wire::Write write, FeatureLevel level, wire::Command* command) {
   command->body = proto::Command::kWrite;
   command->write = std::move(write);
   command->level = std::max({command->level, SessionLevelOf(level), LevelOf(command->write)});
+  if (level >= features::kBoundedOutcomes) {
+    command->level = std::max(command->level, features::kBoundedOutcomes);
+  }
 }
 
 }  // namespace

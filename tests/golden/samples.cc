@@ -982,6 +982,23 @@ std::vector<Sample> BoundedFinalize() {
   return samples;
 }
 
+std::vector<Sample> BoundedOutcomes() {
+  std::vector<Sample> samples;
+  proto::Command command;
+  command.set_session_time_us(77);
+  command.set_level(6);
+  command.set_shard_time_us(1'700'000'000'000'000);
+  proto::Write* write = command.mutable_write();
+  write->set_session(0x9d1f03a755c2e810);
+  write->set_sequence(9);
+  write->set_first_unanswered(5);
+  proto::Operation* put = write->add_operations();
+  put->mutable_key()->set_shard_key("cart");
+  put->set_value("full");
+  Add(&samples, "command/write/6", command);
+  return samples;
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
@@ -989,7 +1006,7 @@ std::vector<Release> Releases() {
           {"0.4.0", LevelThree()},         {"0.5.0", LevelFour()},
           {"0.6.0", LevelFive()},          {"0.6.1", HoldsTokensAndOperators()},
           {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
-          {"0.6.4", BoundedFinalize()}};
+          {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()}};
 }
 
 std::vector<Sample> LevelOne() {

@@ -16,11 +16,13 @@
 #include <numeric>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "net/handshake.h"
 #include "ring/hash_ring.h"
 #include "ringfort/client.pb.h"
+#include "ringfort/limits.h"
 #include "tests/integration/local_cluster.h"
 #include "wire/frame.h"
 
@@ -147,6 +149,73 @@ TEST(SessionFlood, InOneWriteHoldsUpNobody) {
   EXPECT_LE(opened, 100) << "a connection opens few at once";
   if (kSanitized) return;
   EXPECT_EQ(TermsOf(client), terms) << "nobody was silent for so long that others took over";
+}
+
+// The run: sessions write, and never say that they have an answer. Each kept 56 KiB on every
+// replica for a day, and a shard has room for 8,192 of them [session.outcomes-bounded].
+TEST(SessionFlood, OfOutcomesIsNotKept) {
+  LocalCluster cluster(1, 1);
+  cluster.StartAll();
+  Client client = cluster.Connect();
+  ASSERT_TRUE(Eventually(seconds(60), [&] { return client.Put("key", "before").ok(); }));
+  for (int i = 0; i < 80; ++i) {
+    Stranger stranger(cluster.address(1));
+    proto::Request request;
+    request.set_timeout_ms(60'000);
+    request.mutable_open_session();
+    std::string frames;
+    wire::AppendFrame(&frames, wire::FrameType::kRequest, 1, request);
+    stranger.Send(std::exchange(frames, {}));
+    proto::Write* write = request.mutable_write();
+    // Nor does a connection pay for the sessions of those that have ended.
+    const proto::Response opened = stranger.Next();
+    ASSERT_TRUE(opened.has_session_opened()) << i << ": " << opened.error().message();
+    write->set_session(opened.session_opened().session());
+    write->set_first_unanswered(1);
+    write->add_operations()->mutable_key()->set_shard_key("flood");
+    for (std::uint64_t sequence = 1; sequence <= limits::kUnfinishedWritesMax; ++sequence) {
+      write->set_sequence(sequence);
+      wire::AppendFrame(&frames, wire::FrameType::kRequest, 1 + sequence, request);
+    }
+    stranger.Send(frames);
+    for (std::size_t left = limits::kUnfinishedWritesMax; left > 0; --left) {
+      ASSERT_TRUE(stranger.Next().has_written());
+    }
+  }
+  EXPECT_TRUE(client.Put("key", "after").ok()) << "its session has left; it opens another";
+  const auto status = client.NodeStatus(1);
+  ASSERT_TRUE(status.ok()) << status.status().ToString();
+  const auto shard = std::ranges::find(status->replicas, 0U, &ReplicaView::shard);
+  ASSERT_NE(shard, status->replicas.end());
+  EXPECT_LE(shard->sessions, 65U);
+  EXPECT_GE(shard->sessions, 56U);
+}
+
+// The run: all gets of one write to the socket were taken before the first answer counted. They
+// were read at full speed, and the client was then shut out for minutes.
+TEST(GetFlood, OfLargeValuesEndsAtTheClientsLimit) {
+  LocalCluster cluster(1, 1);
+  cluster.AddFlags({"--client_mb_per_s=4"});
+  cluster.StartAll();
+  Client client = cluster.Connect();
+  const std::string value(1 << 20, 'v');
+  ASSERT_TRUE(Eventually(seconds(60), [&] { return client.Put("key", value).ok(); }));
+  proto::Request request;
+  request.set_timeout_ms(60'000);
+  request.mutable_get()->add_keys()->set_shard_key("key");
+  constexpr std::uint64_t kGets = 500;
+  std::string flood;
+  for (std::uint64_t i = 1; i <= kGets; ++i) {
+    wire::AppendFrame(&flood, wire::FrameType::kRequest, i, request);
+  }
+  Stranger stranger(cluster.address(1));
+  stranger.Send(flood);
+  int answered = 0;
+  for (std::uint64_t i = 0; i < kGets; ++i) answered += stranger.Next().has_got() ? 1 : 0;
+  RecordProperty("answered", answered);
+  EXPECT_GE(answered, 4);
+  EXPECT_LE(answered, 40);
+  EXPECT_TRUE(client.Get("key", {.timeout = seconds(15)}).ok());
 }
 
 // The run: 256 gets of 4,096 keys each. Another client's get took 45 ms in place of 0.3.

@@ -3,6 +3,7 @@
 // Low Latency" (RIFL), SOSP 2015.
 #include <gtest/gtest.h>
 
+#include "features/features.h"
 #include "ringfort/limits.h"
 #include "tests/unit/replica/commands.h"
 
@@ -229,6 +230,26 @@ TEST_F(DrawnSessions, CannotBeSaidToHaveEndedWhatTheyCannotHaveBegun) {
   EXPECT_EQ(shard_.Do(Newer(KeepSession(kDrawn, 1'000'000))).code, Code::kOk);
   EXPECT_EQ(DoWrite(2, {Put("a", "x")}).code, Code::kSessionExpired);
   EXPECT_EQ(DoWrite(1'000'000, {Put("a", "x")}).code, Code::kOk);
+}
+
+// [session.outcomes-bounded]
+TEST_F(DrawnSessions, LeaveForTheirOutcomesOnlyWhereTheCommandSaysSo) {
+  const Outcome first = DoWrite(1, {Put("a", "one")});
+  for (std::uint64_t session = kDrawn + 1; session <= kDrawn + 64; ++session) {
+    std::vector<proto::Command> commands{Newer(OpenSession(), session)};
+    for (std::uint64_t sequence = 1; sequence <= limits::kUnfinishedWritesMax; ++sequence) {
+      commands.push_back(Newer(Write({session, sequence, 1}, {Put("b", "x")})));
+    }
+    shard_.DoAll(commands);
+  }
+  EXPECT_EQ(DoWrite(1, {Put("a", "one")}), first) << "as below that feature level";
+  shard_.Reload();
+  shard_.Do(Newer(OpenSession(), 1));
+  proto::Command bounded = Write({1, 1, 1}, {Put("a", "two")});
+  bounded.set_level(features::kBoundedOutcomes.value());
+  EXPECT_EQ(shard_.Do(bounded).code, Code::kOk);
+  EXPECT_EQ(DoWrite(1, {Put("a", "one")}).code, Code::kSessionExpired);
+  EXPECT_EQ(shard_.Get("a")->value, "two") << "the retry is not applied again";
 }
 
 // A session that was opened before the feature level was raised goes on after it.

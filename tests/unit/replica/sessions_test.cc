@@ -5,6 +5,7 @@
 
 #include "base/random.h"
 #include "ringfort/disk.pb.h"
+#include "ringfort/limits.h"
 
 namespace ringfort::replica {
 namespace {
@@ -82,7 +83,7 @@ TEST(Sessions, WhatIsDiscardedNeverWas) {
   sessions.Open(SessionId(1), SessionTime(10), Leaves::kLongestUnused);
   sessions.Commit();
   sessions.Open(SessionId(2), SessionTime(20), Leaves::kLongestUnused);
-  Session* used = sessions.Use(SessionId(1), Sequence(4), SessionTime(20));
+  const Session* used = sessions.Use(SessionId(1), Sequence(4), SessionTime(20));
   ASSERT_NE(used, nullptr);
   sessions.Discard();
   EXPECT_EQ(sessions.size(), 1U);
@@ -166,8 +167,7 @@ TEST(Sessions, ABurstThatIsAppliedAtOnceLeavesTheNewest) {
 TEST(Sessions, WhoNeverWroteLeavesFirst) {
   Sessions sessions;
   sessions.Open(SessionId(1), SessionTime(1), Leaves::kNeverWrote);
-  Session* writer = sessions.Use(SessionId(1), Sequence(1), SessionTime(1));
-  writer->outcomes[Sequence(1)] = Outcome();
+  sessions.AddOutcome(SessionId(1), Sequence(1), Outcome());
   sessions.Commit();
   sessions.Open(SessionId(2), SessionTime(2), Leaves::kNeverWrote);
   sessions.Use(SessionId(2), Sequence(3), SessionTime(2));  // Its writes are answered.
@@ -188,8 +188,8 @@ TEST(Sessions, WhoNeverWroteLeavesFirst) {
 void OpenAndWrite(Sessions* sessions, std::uint64_t id, std::uint64_t at, std::uint64_t owner,
                   Leaves leaves = Leaves::kOfLargestOwner) {
   sessions->Open(SessionId(id), SessionTime(at), leaves, owner);
-  if (Session* own = sessions->Use(SessionId(id), Sequence(1), SessionTime(at))) {
-    own->outcomes[Sequence(1)] = Outcome();
+  if (sessions->Use(SessionId(id), Sequence(1), SessionTime(at)) != nullptr) {
+    sessions->AddOutcome(SessionId(id), Sequence(1), Outcome());
   }
 }
 
@@ -276,6 +276,121 @@ TEST(Sessions, WhoWroteExpiresAllTheSame) {
   sessions.Open(SessionId(3), SessionTime(kSessionLifetimeUs + 2), Leaves::kNeverWrote);
   EXPECT_EQ(sessions.Find(SessionId(1)), nullptr);
   EXPECT_NE(sessions.Find(SessionId(2)), nullptr);
+}
+
+// [session.outcomes-bounded]
+class BoundedOutcomes : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kFull = limits::kUnfinishedWritesMax;
+  /// So many full sessions reach the bound.
+  static constexpr std::uint64_t kFit = 64;
+
+  /// A new session writes so often, and hears no answer. Ids rise with the time.
+  void Fill(std::uint64_t id, std::uint64_t owner, std::uint64_t writes,
+            const Outcome& outcome = {}) {
+    const SessionTime now = start_ + id;
+    sessions_.Open(SessionId(id), now, Leaves::kOfLargestOwner, owner);
+    for (std::uint64_t sequence = 1; sequence <= writes; ++sequence) {
+      sessions_.AddOutcome(SessionId(id), Sequence(sequence), outcome);
+      sessions_.BoundOutcomes(SessionId(id), now);
+    }
+    sessions_.Commit();
+  }
+  bool Has(std::uint64_t id) const { return sessions_.Find(SessionId(id)) != nullptr; }
+
+  Sessions sessions_;
+  SessionTime start_;
+};
+
+TEST_F(BoundedOutcomes, TheLongestUnusedLeaveUntilAnEighthIsFree) {
+  for (std::uint64_t id = 1; id <= kFit; ++id) Fill(id, 7, kFull);
+  EXPECT_EQ(sessions_.size(), kFit);
+  Fill(kFit + 1, 7, 1);
+  for (std::uint64_t id = 1; id <= kFit + 1; ++id) EXPECT_EQ(Has(id), id > kFit / 8 + 1) << id;
+}
+
+TEST_F(BoundedOutcomes, AFloodPushesOutOnlyItsOwn) {
+  for (std::uint64_t id = 1; id <= 1000; ++id) Fill(id, 7, 8);
+  Fill(1001, 9, 0);
+  for (std::uint64_t id = 2000; id < 2300; ++id) Fill(id, 9, kFull);
+  EXPECT_LT(sessions_.size(), 1001 + kFit);
+  for (std::uint64_t id = 1; id <= 1000; ++id) ASSERT_TRUE(Has(id)) << id;
+  EXPECT_TRUE(Has(1001)) << "without outcomes it would free nothing";
+}
+
+TEST_F(BoundedOutcomes, WhatIncrementsLedToCounts) {
+  Outcome counted;
+  counted.numbers.resize(56);  // Eight times the weight.
+  for (std::uint64_t id = 1; id <= kFit + 1; ++id) Fill(id, 7, kFull / 8, counted);
+  EXPECT_FALSE(Has(1));
+}
+
+TEST_F(BoundedOutcomes, TheWriterStaysThoughItsOwnerHasTheMost) {
+  for (std::uint64_t id = 1; id <= 2 * kFit - 1; ++id) Fill(id, /*owner=*/id, kFull / 2);
+  Fill(1000, /*owner=*/1000, kFull);
+  EXPECT_TRUE(Has(1000));
+  EXPECT_LT(sessions_.size(), 2 * kFit);
+}
+
+// The run: bulk loads on many machines have ended, and each has left its last window behind.
+TEST_F(BoundedOutcomes, WhatClientsHaveAbandonedLeavesFirst) {
+  for (std::uint64_t id = 1; id <= kFit - 2; ++id) Fill(id, /*owner=*/id, kFull);
+  start_ = SessionTime(kAbandonedAfterUs);
+  for (std::uint64_t id = 100; id < 103; ++id) Fill(id, /*owner=*/100, kFull);
+  EXPECT_TRUE(Has(100) && Has(101) && Has(102));
+  EXPECT_EQ(sessions_.size(), 3U);
+}
+
+TEST_F(BoundedOutcomes, WhatIsAnsweredNeitherCountsNorKeepsItsRoom) {
+  for (std::uint64_t id = 1; id <= 2 * kFit; ++id) {
+    Fill(id, 7, kFull);
+    sessions_.Use(SessionId(id), Sequence(kFull), SessionTime(id));
+    sessions_.Commit();
+    ASSERT_LE(sessions_.Find(SessionId(id))->outcomes.capacity(), 4U);
+  }
+  EXPECT_EQ(sessions_.size(), 2 * kFit);
+}
+
+// One replica applies entry by entry. Another tries batches, takes them back, and is loaded anew.
+TEST_F(BoundedOutcomes, WhoLeavesFollowsFromTheTableAlone) {
+  constexpr std::uint64_t kIds = 300;
+  const auto apply = [](Sessions* sessions, std::uint64_t at) {
+    Random random(at);
+    const SessionId id(1 + random.Below(kIds));
+    const SessionTime now(at / 3 * (kAbandonedAfterUs / 300));
+    if (sessions->Find(id) == nullptr) {
+      sessions->Open(id, now, Leaves::kOfLargestOwner, random.Below(5));
+    }
+    const std::uint64_t first = at * 100;
+    sessions->Use(id, Sequence(random.OneIn(8) ? first : 1), now);
+    for (std::uint64_t i = random.Below(100); i > 0; --i) {
+      sessions->AddOutcome(id, Sequence(first + 100 - i),
+                           {.version = {}, .numbers = std::vector<std::int64_t>(20)});
+      sessions->BoundOutcomes(id, now);
+    }
+  };
+  Sessions moody;
+  std::size_t evictions = 0;
+  for (std::uint64_t batch = 0; batch < 60; ++batch) {
+    for (std::uint64_t at = 50 * batch + 7; at < 50 * batch + 40; ++at) apply(&moody, at);
+    moody.Discard();
+    for (std::uint64_t at = 50 * batch + 1; at <= 50 * batch + 50; ++at) {
+      const std::size_t before = sessions_.size();
+      apply(&sessions_, at);
+      sessions_.Commit();
+      evictions += sessions_.size() < before ? 1 : 0;
+      apply(&moody, at);
+    }
+    moody.Commit();
+    Sessions loaded;
+    for (std::uint64_t id = 1; id <= kIds; ++id) {
+      const Session* session = moody.Find(SessionId(id));
+      ASSERT_EQ(session != nullptr, Has(id)) << id << " in batch " << batch;
+      if (session != nullptr) loaded.Load(SessionId(id), *session);
+    }
+    if (batch % 3 == 0) moody = std::move(loaded);
+  }
+  EXPECT_GT(evictions, 10U);
 }
 
 }  // namespace
