@@ -192,7 +192,7 @@ TEST(SessionFlood, OfOutcomesIsNotKept) {
 }
 
 // The run: all gets of one write to the socket were taken before the first answer counted. They
-// were read at full speed, and the client was then shut out for minutes.
+// were read at full speed, and the client was then shut out until all were paid for.
 TEST(GetFlood, OfLargeValuesEndsAtTheClientsLimit) {
   LocalCluster cluster(1, 1);
   cluster.AddFlags({"--client_mb_per_s=4"});
