@@ -83,7 +83,7 @@ endfunction()
 
 # ringfort_test(NAME SOURCES ... LINKS ... [TIMEOUT SECONDS] [LABELS ...] [SERIAL] [PARTS N]): a GoogleTest binary
 # that is one ctest test. Sources are relative to the calling folder. It is labelled with its suite, the
-# folder of tests/ that it lives in. SERIAL: it measures time or starts nodes, so nothing runs beside it.
+# folder of tests/ that it lives in. SERIAL: it measures time, so nothing runs beside it.
 # PARTS: its cases are dealt out to so many tests, NAME_1 to NAME_N, which may run side by side.
 function(ringfort_test name)
   cmake_parse_arguments(ARG "SERIAL" "TIMEOUT;PARTS" "SOURCES;LINKS;LABELS" ${ARGN})

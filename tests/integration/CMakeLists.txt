@@ -20,9 +20,14 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
   # These mostly wait, and measure no time: they share the machine, unless a sanitizer needs all of it.
   if(NOT RINGFORT_SANITIZE)
     foreach(test accounting addresses bad_input damaged_data full_disk growth loops lost_directory many_tables old_copy
-                 process recovery snapshot trust verify)
+                 recovery snapshot trust verify)
       set_tests_properties(integration_${test} PROPERTIES RUN_SERIAL FALSE)
     endforeach()
+    # But for these cases.
+    set(timed "*.WhatIsGrantedHoldsWithinASecond:*.ATokenOpensOnlyItsOwnKeys")
+    set_tests_properties(integration_trust PROPERTIES ENVIRONMENT "GTEST_FILTER=-${timed}")
+    add_test(NAME integration_trust_timed COMMAND integration_trust --gtest_filter=${timed})
+    set_tests_properties(integration_trust_timed PROPERTIES LABELS integration TIMEOUT 300 RUN_SERIAL TRUE)
   endif()
   target_link_libraries(integration_verify PRIVATE ringfort_ctl ringfort_rocks)
   target_link_libraries(integration_trust PRIVATE ringfort_tls ringfort_wal)

@@ -1,4 +1,4 @@
-# The scripts that a newcomer types, typed by tests, with the binaries of this build. They judge no speed, so
+# The scripts that a newcomer types, typed by tests, with the binaries of this build. Most judge no speed, so
 # they share the machine, unless a sanitizer needs all of it.
 if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
@@ -24,6 +24,7 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   set_tests_properties(${on_fixed_ports} PROPERTIES RESOURCE_LOCK fixed_ports)
   set_tests_properties(${on_fixed_ports} build_script cluster_script PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(bench_script PROPERTIES RUN_SERIAL ON)
   if(RINGFORT_SANITIZE)
     set_tests_properties(${on_fixed_ports} cluster_script PROPERTIES RUN_SERIAL ON)
   endif()
