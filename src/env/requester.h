@@ -19,8 +19,8 @@ class Requester {
   [[nodiscard]] virtual bool has_left() const = 0;
   /// False: the two below do nothing.
   [[nodiscard]] virtual bool has_limits() const = 0;
-  /// Above 0: answers since the request was taken have used up what the client may have. Nothing is
-  /// to be read for it, and it is to come again after so long.
+  /// Above 0: answers have used up what the client may have. Nothing is to be read for it, and it
+  /// is to come again after so long.
   [[nodiscard]] virtual Duration WaitToRead(MonotonicTime now) const = 0;
   /// So many bytes were read for it that its answer does not show.
   virtual void Charge(std::size_t bytes, MonotonicTime now) const = 0;

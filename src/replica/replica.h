@@ -132,7 +132,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void OnNodeConnected(NodeId node, MonotonicTime now);
   void StepDown(MonotonicTime now);
   /// The data up to `flushed` is in files: forgets the log up to there, as far as no member needs
-  /// it. `pressed`: there is no room for those who lag, they will get a snapshot.
+  /// it. `pressed`: there is no room for those who lag, they will get a snapshot. Of damaged
+  /// data see decision 0012.
   void CompactLog(LogIndex flushed, bool pressed);
 
   /// A part of its data cannot be read, `status` (a kCorruption) says why: it is repaired.
