@@ -9,6 +9,7 @@
 
 #include "base/pace.h"
 #include "net/address.h"
+#include "net/client_requester.h"
 #include "net/clocks.h"
 #include "net/event_loop.h"
 #include "net/session_end.h"
@@ -44,36 +45,6 @@ bool IsForOperators(const proto::Request& request) {
     default: return false;
   }
 }
-
-/// What requests keep of their session: not the connection, nor its memory.
-class Account final : public env::Requester {
- public:
-  /// Null: there is no limit.
-  explicit Account(std::shared_ptr<Allowance> allowance) : allowance_(std::move(allowance)) {}
-
-  [[nodiscard]] std::uint64_t number() const override { return number_; }
-  [[nodiscard]] bool has_left() const override { return left_.load(std::memory_order_relaxed); }
-  [[nodiscard]] bool has_limits() const override { return has_limits_; }
-  [[nodiscard]] Duration WaitToRead(MonotonicTime now) const override {
-    const Duration wait = has_limits_ ? allowance_->WaitOfAnswers(now) : Duration(0);
-    return wait > kRestMost ? wait : Duration(0);
-  }
-  void Charge(std::size_t bytes, MonotonicTime now) const override {
-    if (has_limits_) allowance_->Charge(bytes, now);
-  }
-
-  void Leave() { left_.store(true, std::memory_order_relaxed); }
-  void set_has_limits(bool has_limits) { has_limits_ = has_limits; }
-
- private:
-  static inline std::atomic<std::uint64_t> made{0};
-
-  const std::uint64_t number_ = ++made;
-  const std::shared_ptr<Allowance> allowance_;
-  std::atomic<bool> left_ = false;
-  /// There is an allowance, and he was no operator at the last read.
-  std::atomic<bool> has_limits_ = false;
-};
 
 class ClientSession final : public Connection::Handler,
                             public Responder,
@@ -130,7 +101,7 @@ class ClientSession final : public Connection::Handler,
   bool TakePoint(const wire::Frame& frame);
   /// What was taken goes to the node.
   void HandOver();
-  [[nodiscard]] Caller caller() { return {shared_from_this(), account_, address_, who_}; }
+  [[nodiscard]] Caller caller() { return {shared_from_this(), requester_, address_, who_}; }
   /// Another token. One that is not taken changes nothing: the client hears it by the next request
   /// for which the old one is no good any more. False: GoOn will be called.
   bool TakeHello(const wire::Frame& frame, MonotonicTime now);
@@ -171,7 +142,8 @@ class ClientSession final : public Connection::Handler,
   Pace renewals_{4, std::chrono::seconds(1)};
   /// Null: there is no limit.
   const std::shared_ptr<Allowance> allowance_;
-  const std::shared_ptr<Account> account_ = std::make_shared<Account>(allowance_);
+  const std::shared_ptr<ClientRequester> requester_ =
+      std::make_shared<ClientRequester>(allowance_, kRestMost);
   /// Of the loop's thread; kept for its memory.
   std::vector<IncomingRequest> batch_;
   wire::PointRequests points_;
@@ -184,7 +156,7 @@ class ClientSession final : public Connection::Handler,
 };
 
 void ClientSession::OnFrames(std::span<const wire::Frame> frames) {
-  if (allowance_ != nullptr) account_->set_has_limits(shared_->HasLimits(who_.get()));
+  if (allowance_ != nullptr) requester_->set_has_limits(shared_->HasLimits(who_.get()));
   waiting_ = frames;
   read_at_ = connection_->loop()->Now();
   if (!TakeWaiting()) connection_->Pause();
@@ -240,7 +212,7 @@ void ClientSession::HandOver() {
 }
 
 bool ClientSession::MayPass(const wire::Frame& request, MonotonicTime now) {
-  const Duration wait = account_->has_limits() ? allowance_->WaitOfNext(now) : Duration(0);
+  const Duration wait = requester_->has_limits() ? allowance_->WaitOfNext(now) : Duration(0);
   const Duration patience = kRestMost + kRestForAByte * std::ssize(request.payload);
   if (wait > Duration(0) && now + wait <= read_at_ + patience) {
     Count(&shared_->counters.requests_limited);
@@ -306,7 +278,7 @@ void ClientSession::NoteToken() const {
 }
 
 void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
-  if (account_->has_limits()) {
+  if (requester_->has_limits()) {
     const Duration wait = allowance_->Take(frame.payload.size(), now);
     if (wait > Duration(0)) {
       was_limited_ = true;
@@ -338,7 +310,7 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
     Refuse(frame.request_id, NoPlace());
     return;
   }
-  const bool is_scan = account_->has_limits() && request.has_scan();
+  const bool is_scan = requester_->has_limits() && request.has_scan();
   if (is_scan && !allowance_->BeginScan()) {
     Count(&shared_->counters.requests_limited);
     Status limited(Code::kOverloaded,
@@ -416,7 +388,7 @@ std::optional<std::uint64_t> ClientSession::Leave(std::uint64_t request_id) {
 
 // An answer counts also where it is not sent: it was read all the same.
 void ClientSession::Send(std::uint64_t request_id, const proto::Response& response) {
-  if (account_->has_limits()) account_->Charge(response.ByteSizeLong(), MonotonicNow());
+  if (requester_->has_limits()) requester_->Charge(response.ByteSizeLong(), MonotonicNow());
   const std::optional<std::uint64_t> id = Leave(request_id);
   if (!id) return;
   const Sent sent = connection_->Send(wire::FrameType::kResponse, *id, response);
@@ -424,7 +396,7 @@ void ClientSession::Send(std::uint64_t request_id, const proto::Response& respon
 }
 
 void ClientSession::Send(std::uint64_t request_id, const wire::GotEntry& got) {
-  if (account_->has_limits()) account_->Charge(wire::ResponseBytes(got), MonotonicNow());
+  if (requester_->has_limits()) requester_->Charge(wire::ResponseBytes(got), MonotonicNow());
   const std::optional<std::uint64_t> id = Leave(request_id);
   if (!id) return;
   const Sent sent = connection_->Send(*id, got);
@@ -460,7 +432,7 @@ void ClientSession::SendLittle(std::uint64_t client_request_id, const proto::Res
 }
 
 void ClientSession::OnClosed(const CloseReason& reason) {
-  account_->Leave();
+  requester_->Leave();
   {
     // Answers that are due may come when the budget is no more: they find nothing.
     const std::lock_guard lock(mutex_);

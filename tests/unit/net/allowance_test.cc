@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "net/client_requester.h"
+
 namespace ringfort::net {
 namespace {
 
@@ -52,6 +54,25 @@ TEST(Allowance, ARequestHasNoPartInWhatAnswersHaveUsedUp) {
   EXPECT_EQ(allowance.WaitOfAnswers(At(0)), Duration(0));
   allowance.Charge(3000, At(0));
   EXPECT_EQ(allowance.WaitOfAnswers(At(0)), milliseconds(2000));
+}
+
+TEST(ClientRequester, HasReadsWaitOnlyBeyondItsGraceAndOnlyWithLimits) {
+  ClientRequester requester(std::make_shared<Allowance>(RateLimits{.bytes_per_second = 1000}),
+                            milliseconds(250));
+  requester.Charge(9000, At(0));  // As an operator.
+  requester.set_has_limits(true);
+  requester.Charge(1250, At(0));
+  EXPECT_EQ(requester.WaitToRead(At(0)), Duration(0));
+  requester.Charge(750, At(0));
+  EXPECT_EQ(requester.WaitToRead(At(0)), milliseconds(1000));
+  requester.set_has_limits(false);
+  EXPECT_EQ(requester.WaitToRead(At(0)), Duration(0));
+}
+
+TEST(ClientRequester, NeverHasTheNumberOfOneThatHasEnded) {
+  const std::uint64_t ended = std::make_shared<ClientRequester>(nullptr, Duration(0))->number();
+  EXPECT_NE(ended, 0U);
+  EXPECT_NE(std::make_shared<ClientRequester>(nullptr, Duration(0))->number(), ended);
 }
 
 TEST(Allowances, AreNotFilledByDialingAnew) {
