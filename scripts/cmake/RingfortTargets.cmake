@@ -67,8 +67,8 @@ function(ringfort_program name)
   ringfort_compile_options(${name})
 endfunction()
 
-# ringfort_share_headers(PROGRAMS ... HEADERS ...): for many programs of one file each, which a unity build does not
-# help (decision 0023). The headers are compiled once, with the options of the first program; the others have those, too.
+# ringfort_share_headers(PROGRAMS ... HEADERS ...): the headers are compiled once, with the options of the first program;
+# the others have those, too (decision 0023).
 function(ringfort_share_headers)
   cmake_parse_arguments(ARG "" "" "PROGRAMS;HEADERS" ${ARGN})
   if(NOT CMAKE_UNITY_BUILD)
@@ -81,33 +81,80 @@ function(ringfort_share_headers)
   endforeach()
 endfunction()
 
-# ringfort_test(NAME SOURCES ... LINKS ... [TIMEOUT SECONDS] [LABELS ...] [SERIAL] [PARTS N]): a GoogleTest binary
-# that is one ctest test. Sources are relative to the calling folder. It is labelled with its suite, the
-# folder of tests/ that it lives in. SERIAL: it measures time, so nothing runs beside it.
-# PARTS: its cases are dealt out to so many tests, NAME_1 to NAME_N, which may run side by side.
-function(ringfort_test name)
-  cmake_parse_arguments(ARG "SERIAL" "TIMEOUT;PARTS" "SOURCES;LINKS;LABELS" ${ARGN})
+# For a program that only tests. What is tested is optimized in full; the tests are more code than that, and it runs
+# once. There are more than a hundred of them to link.
+function(ringfort_build_quickly target)
+  if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+    target_compile_options(${target} PRIVATE -Og)
+  endif()
+  if(GOLD_PROGRAM)
+    target_link_options(${target} PRIVATE -fuse-ld=gold)
+  endif()
+endfunction()
+
+# ringfort_test_program(NAME SOURCES ... LINKS ...): a GoogleTest binary in BUILD/tests.
+function(ringfort_test_program name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${ARG_LINKS} GTest::gmock GTest::gtest_main)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
   ringfort_compile_options(${name})
-  if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-    # What is tested is optimized in full. The tests are more code than that, and it runs once.
-    target_compile_options(${name} PRIVATE -O1 -g1)
+  ringfort_build_quickly(${name})
+  set_property(GLOBAL APPEND PROPERTY RINGFORT_TEST_PROGRAMS ${name})
+endfunction()
+
+# ringfort_schedule(COMPUTES|WAITS|TIMED TEST...): what may run beside these tests. scripts/test gives ctest two slots
+# for each processor (decision 0048).
+#   COMPUTES  keeps a processor busy, and takes two slots
+#   WAITS     mostly waits for processes, and takes one; under a sanitizer those need the whole machine
+#   TIMED     has a tight bound in time, and runs alone
+function(ringfort_schedule kind)
+  if(kind STREQUAL "COMPUTES")
+    set_tests_properties(${ARGN} PROPERTIES PROCESSORS 2)
+  elseif(kind STREQUAL "TIMED" OR (kind STREQUAL "WAITS" AND RINGFORT_SANITIZE))
+    set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL TRUE)
+  elseif(NOT kind STREQUAL "WAITS")
+    message(FATAL_ERROR "${ARGN}: a test COMPUTES, WAITS or is TIMED, not ${kind}")
+  endif()
+endfunction()
+
+# ringfort_test(NAME SOURCES ... LINKS ... [TIMEOUT SECONDS] [LABELS ...] [SCHEDULE KIND] [TIMED_CASES ...] [PARTS N]):
+# a GoogleTest binary that is one ctest test. Sources are relative to the calling folder. It is labelled with its suite,
+# the folder of tests/ that it lives in.
+# SCHEDULE: see ringfort_schedule; COMPUTES unless another is given.
+# TIMED_CASES: these cases are a test of their own, NAME_timed, which runs alone.
+# PARTS: its cases are dealt out to so many tests, NAME_1 to NAME_N, which may run side by side.
+function(ringfort_test name)
+  cmake_parse_arguments(ARG "" "TIMEOUT;PARTS;SCHEDULE" "SOURCES;LINKS;LABELS;TIMED_CASES" ${ARGN})
+  ringfort_test_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS})
+  set(filter)
+  if(ARG_TIMED_CASES)
+    list(TRANSFORM ARG_TIMED_CASES PREPEND "*.")
+    list(JOIN ARG_TIMED_CASES ":" timed)
+    set(filter --gtest_filter=-${timed})
   endif()
   if(ARG_PARTS)
     set(tests)
     foreach(part RANGE 1 ${ARG_PARTS})
       math(EXPR index "${part} - 1")
-      add_test(NAME ${name}_${part} COMMAND ${name})
+      add_test(NAME ${name}_${part} COMMAND ${name} ${filter})
       set_tests_properties(${name}_${part} PROPERTIES
         ENVIRONMENT "GTEST_TOTAL_SHARDS=${ARG_PARTS};GTEST_SHARD_INDEX=${index}")
       list(APPEND tests ${name}_${part})
     endforeach()
   else()
-    add_test(NAME ${name} COMMAND ${name})
+    add_test(NAME ${name} COMMAND ${name} ${filter})
     set(tests ${name})
+  endif()
+  if(NOT ARG_SCHEDULE)
+    set(ARG_SCHEDULE COMPUTES)
+  endif()
+  ringfort_schedule(${ARG_SCHEDULE} ${tests})
+  if(ARG_TIMED_CASES)
+    add_test(NAME ${name}_timed COMMAND ${name} --gtest_filter=${timed})
+    ringfort_schedule(TIMED ${name}_timed)
+    list(APPEND tests ${name}_timed)
   endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
@@ -118,6 +165,5 @@ function(ringfort_test name)
   cmake_path(RELATIVE_PATH CMAKE_CURRENT_SOURCE_DIR BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/tests
              OUTPUT_VARIABLE suite)
   string(REGEX REPLACE "/.*" "" suite "${suite}")
-  set_tests_properties(${tests} PROPERTIES
-    TIMEOUT ${ARG_TIMEOUT} LABELS "${suite};${ARG_LABELS}" RUN_SERIAL ${ARG_SERIAL})
+  set_tests_properties(${tests} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${suite};${ARG_LABELS}")
 endfunction()

@@ -10,7 +10,8 @@ if(CHROMIUM AND CHROMEDRIVER AND EXISTS ${AXE} AND no_selenium EQUAL 0 AND TARGE
     COMMAND ${BROWSER_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/dashboard_test.py
             --bin=$<TARGET_FILE_DIR:ringfortd> --chromium=${CHROMIUM} --chromedriver=${CHROMEDRIVER} --axe=${AXE}
             --screenshots=${CMAKE_CURRENT_BINARY_DIR})
-  set_tests_properties(browser_dashboard PROPERTIES LABELS browser TIMEOUT 180 RUN_SERIAL TRUE)
+  set_tests_properties(browser_dashboard PROPERTIES LABELS browser TIMEOUT 180)
+  ringfort_schedule(TIMED browser_dashboard)
 else()
   message(STATUS "The dashboard is not tested in a browser: scripts/setup --tests installs what that needs")
 endif()

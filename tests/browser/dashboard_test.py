@@ -102,6 +102,7 @@ def Look(page, cluster):
     # By keyboard alone: one stop for all shards, and the arrows inside.
     cells[0].send_keys(Keys.ARROW_RIGHT)
     assert page.Text("#shard").startswith("Shard 1: led by node"), page.Text("#shard")
+    load.terminate()
     load.wait()
 
     driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": 390, "height": 844, "deviceScaleFactor": 2, "mobile": True})

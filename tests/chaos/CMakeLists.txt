@@ -14,7 +14,8 @@ function(ringfort_chaos_test name)
     set(run "if ${run} --keep-data; then exit 1; else grep -Eq '\"what\".*(${ARG_FINDS})' ${out}/report.json; fi")
   endif()
   add_test(NAME ${name} COMMAND sh -c "rm -rf ${out} && ${run}")
-  set_tests_properties(${name} PROPERTIES LABELS chaos TIMEOUT ${ARG_TIMEOUT} RUN_SERIAL TRUE)
+  set_tests_properties(${name} PROPERTIES LABELS chaos TIMEOUT ${ARG_TIMEOUT})
+  ringfort_schedule(TIMED ${name})
 endfunction()
 
 if(NOT RINGFORT_SANITIZE)
@@ -23,7 +24,8 @@ if(NOT RINGFORT_SANITIZE)
   add_test(NAME chaos_readme
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py ${PROJECT_SOURCE_DIR}
       $<TARGET_FILE_DIR:ringfort-chaos>)
-  set_tests_properties(chaos_readme PROPERTIES LABELS chaos TIMEOUT 900 RUN_SERIAL TRUE)
+  set_tests_properties(chaos_readme PROPERTIES LABELS chaos TIMEOUT 900)
+  ringfort_schedule(TIMED chaos_readme)
 endif()
 
 # cmake -DRINGFORT_PLANTED_NODES="NAME;...": nodes with one of the mistakes of tests/sim/mistakes/ or of this folder in

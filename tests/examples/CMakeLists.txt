@@ -14,7 +14,7 @@ foreach(example IN LISTS examples)
   ringfort_compile_options(example_${example})
 endforeach()
 
-ringfort_test(guide_examples SOURCES examples_test.cc LINKS ringfort_local_cluster TIMEOUT 120 SERIAL)
+ringfort_test(guide_examples SOURCES examples_test.cc LINKS ringfort_local_cluster TIMEOUT 120 SCHEDULE TIMED)
 target_compile_definitions(guide_examples PRIVATE EXAMPLES="${PROJECT_BINARY_DIR}/examples")
 foreach(example IN LISTS examples)
   add_dependencies(guide_examples example_${example})

@@ -20,4 +20,5 @@ if(TARGET ringfort_sdk)
       -D VERSION=${PROJECT_VERSION}
       -P ${CMAKE_CURRENT_SOURCE_DIR}/install_test.cmake)
   set_tests_properties(install_consumer PROPERTIES LABELS install TIMEOUT 300)
+  ringfort_schedule(COMPUTES install_consumer)
 endif()

@@ -137,6 +137,7 @@ TEST(DamagedData, UnderTheAppliedMarkStopNoNode) {
 TEST(DamagedData, OfTwoNodesAtOnceCostNoMajority) {
   constexpr int kShards = 4;
   LocalCluster cluster(3, kShards);
+  cluster.AddFlags({"--stop_timeout_s=2"});  // The second to stop waits in vain for the first.
   cluster.StartAll();
   Client client = cluster.Connect(seconds(10));
   ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster.CaughtUp(client); }));

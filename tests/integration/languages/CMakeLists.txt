@@ -8,7 +8,7 @@ target_compile_options(c_client PRIVATE -Wall -Wextra -Wpedantic -Wconversion -W
 target_link_libraries(c_client PRIVATE ringfort_c)
 
 ringfort_test(integration_languages SOURCES languages_test.cc LINKS ringfort_local_cluster ringfort_tls
-  TIMEOUT 120 SERIAL)
+  TIMEOUT 120 SCHEDULE TIMED)
 target_compile_definitions(integration_languages PRIVATE C_CLIENT="$<TARGET_FILE:c_client>")
 if(NOT RINGFORT_SANITIZE)  # The interpreter itself would have to be built with it.
   target_compile_definitions(integration_languages PRIVATE PYTHON="${Python3_EXECUTABLE}"

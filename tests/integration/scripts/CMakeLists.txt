@@ -1,5 +1,4 @@
-# The scripts that a newcomer types, typed by tests, with the binaries of this build. Most judge no speed, so
-# they share the machine, unless a sanitizer needs all of it.
+# The scripts that a newcomer types, typed by tests, with the binaries of this build.
 if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -10,7 +9,9 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   add_test(NAME readme_tour
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/readme_tour_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME bench_script
-    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR})
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR} BenchTest)
+  add_test(NAME bench_script_timed
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR} TimedTest)
   add_test(NAME on_a_terminal
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/terminal_test.py ${PROJECT_SOURCE_DIR})
   if(NOT RINGFORT_SANITIZE)
@@ -20,12 +21,11 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tools_test.py ${PROJECT_SOURCE_DIR} ${python_package})
   add_test(NAME quickstart COMMAND ${PROJECT_SOURCE_DIR}/scripts/quickstart)
   # Those of cluster-configs/local-3.textproto.
-  set(on_fixed_ports bench_script on_a_terminal readme_tour quickstart tools_on_a_cluster)
+  set(on_fixed_ports bench_script bench_script_timed on_a_terminal readme_tour quickstart tools_on_a_cluster)
   set_tests_properties(${on_fixed_ports} PROPERTIES RESOURCE_LOCK fixed_ports)
   set_tests_properties(${on_fixed_ports} build_script cluster_script PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
-  set_tests_properties(bench_script PROPERTIES RUN_SERIAL ON)
-  if(RINGFORT_SANITIZE)
-    set_tests_properties(${on_fixed_ports} cluster_script PROPERTIES RUN_SERIAL ON)
-  endif()
+  ringfort_schedule(WAITS ${on_fixed_ports} cluster_script)
+  ringfort_schedule(COMPUTES bench_script)
+  ringfort_schedule(TIMED bench_script_timed)
 endif()

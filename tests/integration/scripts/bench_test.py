@@ -1,6 +1,6 @@
 """Types what ringfort-bench and scripts/bench offer. No figure is judged, only that it is there.
 
-usage: bench_test.py ROOT       (RINGFORT_BIN_DIR names the folder of the binaries)
+usage: bench_test.py ROOT [CLASS]      (RINGFORT_BIN_DIR names the folder of the binaries)
 """
 
 import json
@@ -21,7 +21,9 @@ from measuring.cluster import BIN, ROOT, Cluster, Output, Until  # noqa: E402
 SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
 
 
-class BenchTest(unittest.TestCase):
+class TimedTest(unittest.TestCase):
+    """These need the machine to themselves."""
+
     def assertFails(self, cluster, why, *words):
         with self.assertRaises(subprocess.CalledProcessError) as failed:
             cluster.Bench(*words, *SHORT)
@@ -45,17 +47,6 @@ class BenchTest(unittest.TestCase):
                 cluster.Ctl("put", "bench/199", wrong)
                 self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
 
-    def test_a_key_that_it_has_loaded_and_that_is_gone_is_wrong(self):
-        with Cluster(shards=4) as cluster:
-            words = [BIN / "ringfort-bench", "get", "--keys=2", "--seconds=60s", "--warmup=10ms", "--interval=100ms"]
-            with subprocess.Popen(words, env=cluster.env, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as bench:
-                self.assertIn("loaded", bench.stderr.readline())
-                cluster.Ctl("delete", "bench/1")
-                self.assertTrue(any("NotFound" in line for line in bench.stdout))
-                bench.send_signal(signal.SIGINT)
-                self.assertIn("did not find what a load writes", bench.communicate()[1])
-            self.assertEqual(bench.returncode, 1)
-
     def test_clients_at_a_fixed_rate_take_turns(self):
         with Cluster(shards=4) as cluster:
             ran = cluster.Bench("put", "--rate=10", "--clients=10", "--warmup=600ms", "--seconds=2s", "--interval=250ms")
@@ -67,6 +58,38 @@ class BenchTest(unittest.TestCase):
             ran = cluster.Bench("get", "--keys=200", "--rate=10000000", "--warmup=1s", "--seconds=300ms")
             self.assertGreater(ran["not_begun"], 1_000_000)
             self.assertGreater(ran["ok"] + sum(ran["errors"].values()), 0)
+
+    def test_a_shard_that_is_down_does_not_count_for_the_others(self):
+        cluster = Cluster(shards=16)
+        cluster.config.write_text(cluster.config.read_text().replace("replicas: 3", "replicas: 1"))
+        with cluster:
+            file = cluster.home / "ledger.txt"
+            cluster.Bench("ledger", "--seconds=300ms", f"--file={file}")
+            with file.open("a") as more:
+                more.writelines(f"never-written/{i} 0 0 0\n" for i in range(50_000))
+            cluster.Do("pause", "3")
+            with self.assertRaises(subprocess.CalledProcessError) as failed:
+                cluster.Bench("probe", "--seconds=300ms", "--timeout=4s")
+            shards = json.loads(failed.exception.stdout)["shards"]
+            self.assertEqual({(shard["writes"] > 0, shard["longest_ms"] < 3000) for shard in shards}, {(True, True), (False, False)})
+            began = time.monotonic()
+            with self.assertRaises(subprocess.CalledProcessError) as failed:
+                cluster.Bench("ledger-check", f"--file={file}", "--timeout=1s")
+            self.assertIn("keys could not be read", failed.exception.stderr)
+            self.assertLess(time.monotonic() - began, 60)  # A timeout for each batch of reads would be 200 s.
+
+
+class BenchTest(unittest.TestCase):
+    def test_a_key_that_it_has_loaded_and_that_is_gone_is_wrong(self):
+        with Cluster(shards=4) as cluster:
+            words = [BIN / "ringfort-bench", "get", "--keys=2", "--seconds=60s", "--warmup=10ms", "--interval=100ms"]
+            with subprocess.Popen(words, env=cluster.env, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as bench:
+                self.assertIn("loaded", bench.stderr.readline())
+                cluster.Ctl("delete", "bench/1")
+                self.assertTrue(any("NotFound" in line for line in bench.stdout))
+                bench.send_signal(signal.SIGINT)
+                self.assertIn("did not find what a load writes", bench.communicate()[1])
+            self.assertEqual(bench.returncode, 1)
 
     def test_what_is_loaded_has_the_time_to_live(self):
         with Cluster(shards=4) as cluster:
@@ -94,25 +117,6 @@ class BenchTest(unittest.TestCase):
                 with self.assertRaises(subprocess.CalledProcessError) as failed:
                     cluster.Bench(*words)
                 self.assertIn(why, failed.exception.stderr)
-
-    def test_a_shard_that_is_down_does_not_count_for_the_others(self):
-        cluster = Cluster(shards=16)
-        cluster.config.write_text(cluster.config.read_text().replace("replicas: 3", "replicas: 1"))
-        with cluster:
-            file = cluster.home / "ledger.txt"
-            cluster.Bench("ledger", "--seconds=300ms", f"--file={file}")
-            with file.open("a") as more:
-                more.writelines(f"never-written/{i} 0 0 0\n" for i in range(50_000))
-            cluster.Do("pause", "3")
-            with self.assertRaises(subprocess.CalledProcessError) as failed:
-                cluster.Bench("probe", "--seconds=300ms", "--timeout=4s")
-            shards = json.loads(failed.exception.stdout)["shards"]
-            self.assertEqual({(shard["writes"] > 0, shard["longest_ms"] < 3000) for shard in shards}, {(True, True), (False, False)})
-            began = time.monotonic()
-            with self.assertRaises(subprocess.CalledProcessError) as failed:
-                cluster.Bench("ledger-check", f"--file={file}", "--timeout=1s")
-            self.assertIn("keys could not be read", failed.exception.stderr)
-            self.assertLess(time.monotonic() - began, 60)  # A timeout for each batch of reads would be 200 s.
 
     def test_a_frozen_client_was_at_work(self):
         with Cluster(shards=4, secure=True) as cluster, floods.Frozen(cluster, cluster.Client("greedy"), "get"):

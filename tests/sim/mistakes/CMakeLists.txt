@@ -53,15 +53,17 @@ foreach(patch IN LISTS patches)
     SOURCES ${planted_sources} $<TARGET_OBJECTS:ringfort_sim_main>
     LINKS ringfort_sim_cluster gflags)
   # There are many of them.
+  ringfort_build_quickly(ringfort-sim-${name})
   target_link_options(ringfort-sim-${name} PRIVATE -Wl,--strip-debug)
   if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-    target_compile_options(ringfort-sim-${name} PRIVATE -O1 -g0)
+    target_compile_options(ringfort-sim-${name} PRIVATE -g0)
   endif()
   list(APPEND simulators ringfort-sim-${name})
   add_test(NAME sim_mistake_${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/hunt.py
       --bin=${PROJECT_BINARY_DIR}/bin ${name})
   set_tests_properties(sim_mistake_${name} PROPERTIES LABELS "sim;mistakes" TIMEOUT 300)
+  ringfort_schedule(COMPUTES sim_mistake_${name})
 endforeach()
 ringfort_share_headers(PROGRAMS ${simulators} HEADERS ${PROJECT_SOURCE_DIR}/src/replica/replica.h)
 
