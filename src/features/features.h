@@ -16,7 +16,7 @@
 namespace ringfort::features {
 
 /// The newest level that this program knows; it knows all below.
-inline constexpr FeatureLevel kNewest{6};
+inline constexpr FeatureLevel kNewest{7};
 
 /// What came with a level. Each names the first level that allows it.
 /// The log: segments of format 3, in which member lists may be of format 1.
@@ -52,6 +52,8 @@ inline constexpr FeatureLevel kAccess{4};
 inline constexpr FeatureLevel kProtection{5};
 /// The outcomes that a shard's sessions keep have a bound together (replica::kOutcomeBytesMax).
 inline constexpr FeatureLevel kBoundedOutcomes{6};
+/// The log: segments of format 4, whose checksums no client can compute.
+inline constexpr FeatureLevel kLogSegments4{7};
 
 /// The first release that knows the level, "0.2.0"; for one above kNewest, a description of it.
 std::string ReleaseOf(FeatureLevel level);

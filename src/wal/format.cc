@@ -16,12 +16,23 @@ namespace {
 constexpr std::string_view kSegmentMagic = "RFORTWAL";
 constexpr std::uint32_t kBatchMagic = 0x31424652;  // "RFB1"
 constexpr std::size_t kSegmentChecksumAt = 56;
+constexpr std::size_t kSaltAt = 64;
+constexpr std::size_t kSaltChecksumAt = 72;
 constexpr std::size_t kBatchChecksumAt = 48;
 constexpr std::size_t kSequenceDigits = 20;
 constexpr std::size_t kHardStateBytes = 12;
 
 Status TooShort() {
   return {Code::kCorruption, "it is too short"};
+}
+
+/// Of the bytes of a segment's header that stand before the checksum.
+Status CheckHeaderSum(std::string_view bytes, std::size_t checksum_at) {
+  if (LoadLittle<std::uint64_t>(bytes.data() + checksum_at) ==
+      Hash64(bytes.substr(0, checksum_at))) {
+    return Status::Ok();
+  }
+  return {Code::kCorruption, "the checksum of its header is wrong"};
 }
 
 }  // namespace
@@ -46,6 +57,7 @@ std::uint64_t SegmentHeader::seed() const {
   AppendLittle(&bytes, incarnation.high);
   AppendLittle(&bytes, incarnation.low);
   AppendLittle(&bytes, sequence);
+  if (format >= kSaltedFormat) AppendLittle(&bytes, salt);
   return Hash64(bytes);
 }
 
@@ -58,7 +70,12 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   AppendLittle(&block, header.sequence);
   AppendLittle(&block, header.first_batch);
   AppendLittle(&block, header.segment_bytes);
+  // An older release reads no further, and has to find a whole header of an unknown format.
   AppendLittle(&block, Hash64(block));
+  if (header.format >= kSaltedFormat) {
+    AppendLittle(&block, header.salt);
+    AppendLittle(&block, Hash64(block));
+  }
   block.resize(kSegmentHeaderBytes + kTerminatorBytes);
   return block;
 }
@@ -70,11 +87,8 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (!bytes.starts_with(kSegmentMagic)) {
     return Status(Code::kCorruption, "it does not begin like a segment of the log");
   }
+  if (Status status = CheckHeaderSum(bytes, kSegmentChecksumAt); !status.ok()) return status;
   const char* at = bytes.data();
-  const std::string_view checked = bytes.substr(0, kSegmentChecksumAt);
-  if (LoadLittle<std::uint64_t>(at + kSegmentChecksumAt) != Hash64(checked)) {
-    return Status(Code::kCorruption, "the checksum of its header is wrong");
-  }
   SegmentHeader header;
   header.format = LoadLittle<std::uint32_t>(at + 8);
   if (header.format < kFormatVersionMin || header.format > kFormatVersionMax) {
@@ -86,6 +100,9 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   header.sequence = LoadLittle<std::uint64_t>(at + 32);
   header.first_batch = LoadLittle<std::uint64_t>(at + 40);
   header.segment_bytes = LoadLittle<std::uint64_t>(at + 48);
+  if (header.format < kSaltedFormat) return header;
+  if (Status status = CheckHeaderSum(bytes, kSaltChecksumAt); !status.ok()) return status;
+  header.salt = LoadLittle<std::uint64_t>(at + kSaltAt);
   return header;
 }
 

@@ -10,10 +10,12 @@
 //   |
 //
 //   header block:  0 magic "RFORTWAL"     8 format version u32   12 zero u32
-//                  (2: release 0.1.0; 3: lists of members may be of format 1, raft/members.h)
+//                  (2: release 0.1.0; 3: lists of members may be of format 1, raft/members.h;
+//                  4: with a salt)
 //                 16 incarnation: high u64, low u64              32 segment sequence number u64
 //                 40 number of its first batch u64               48 size of the file u64
-//                 56 XXH3 of bytes 0-55                          64 zeros
+//                 56 XXH3 of bytes 0-55
+//                 64 salt u64      72 XXH3 of bytes 0-71         80 zeros (below format 4: from 64)
 //
 //   batch:         0 magic "RFB1" u32      4 bytes in its records u32
 //                  8 segment sequence number u64                 16 batch number u64
@@ -26,8 +28,9 @@
 //                 16 term u64              24 index u64          32 payload bytes u32   36 zero u32
 //                 40 payload, then zeros up to a multiple of 8
 //
-// The checksums in batches and records are seeded with the incarnation and the segment's sequence
-// number: what an earlier use of the file left behind never counts, nor another node's log.
+// The checksums in batches and records are seeded with the incarnation, the segment's sequence
+// number and its salt: what an earlier use of the file left behind never counts, nor another node's
+// log, nor a value that a client has made to look like a batch [log.salt].
 //
 // One batch is one write and, unless durability is relaxed, one sync. The write carries 56 zero
 // bytes behind the batch, which the next one overwrites: a log that ends in anything else was torn.
@@ -49,7 +52,8 @@ namespace ringfort::wal {
 
 /// The oldest format that is read, and the newest. Which one is written: features.
 inline constexpr std::uint32_t kFormatVersionMin = 2;
-inline constexpr std::uint32_t kFormatVersionMax = 3;
+inline constexpr std::uint32_t kFormatVersionMax = 4;
+inline constexpr std::uint32_t kSaltedFormat = 4;
 inline constexpr std::size_t kSegmentHeaderBytes = 4096;
 inline constexpr std::size_t kBatchHeaderBytes = 56;
 inline constexpr std::size_t kRecordHeaderBytes = 40;
@@ -70,6 +74,8 @@ struct SegmentHeader {
   std::uint64_t first_batch = 0;
   std::uint64_t segment_bytes = 0;
   std::uint32_t format = kFormatVersionMin;
+  /// Drawn for each segment, and never sent anywhere. 0 below kSaltedFormat.
+  std::uint64_t salt = 0;
 
   /// What the checksums inside the segment are seeded with.
   [[nodiscard]] std::uint64_t seed() const;

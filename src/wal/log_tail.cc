@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <random>
 #include <utility>
 
 #include "base/check.h"
@@ -60,6 +61,10 @@ Status LogTail::BeginSegment(std::uint64_t bytes_min) {
   header.sequence = segment_ == nullptr ? 1 : segment_->header.sequence + 1;
   header.first_batch = next_batch_;
   header.segment_bytes = *size;
+  if (format_ >= kSaltedFormat) {
+    std::random_device device;
+    header.salt = std::uniform_int_distribution<std::uint64_t>()(device);
+  }
   // The header lasts before the file gets its name, so a file of that name has a good header.
   if (Status status = file->WriteAt(0, EncodeSegmentHeader(header)); !status.ok()) return status;
   if (Status status = file->Sync(); !status.ok()) return status;

@@ -179,7 +179,7 @@ void Wal::SetFeatureLevel(FeatureLevel level) {
   Work work;
   work.sync = true;
   work.done = [](const Status&) {};
-  work.format = kFormatVersionMax;
+  work.format = level < features::kLogSegments4 ? 3 : kSaltedFormat;
   Enqueue(std::move(work));
 }
 

@@ -302,12 +302,32 @@ std::string AddMembers(std::vector<Sample>* out, const std::string& name,
 void AddSegmentHeader(std::vector<Sample>* out, const std::string& name,
                       const wal::SegmentHeader& header) {
   // The rest of the block is zeros.
-  out->push_back({name, wal::EncodeSegmentHeader(header).substr(0, 64), [](std::string_view bytes) {
-                    std::string block(bytes);
-                    block.resize(wal::kSegmentHeaderBytes);
-                    const auto read = wal::DecodeSegmentHeader(block);
-                    if (!read.ok()) return read.status();
-                    return Same(wal::EncodeSegmentHeader(*read).substr(0, 64), bytes);
+  const std::size_t size = header.format < wal::kSaltedFormat ? 64 : 80;
+  out->push_back(
+      {name, wal::EncodeSegmentHeader(header).substr(0, size), [size](std::string_view bytes) {
+         std::string block(bytes);
+         block.resize(wal::kSegmentHeaderBytes);
+         const auto read = wal::DecodeSegmentHeader(block);
+         if (!read.ok()) return read.status();
+         return Same(wal::EncodeSegmentHeader(*read).substr(0, size), bytes);
+       }});
+}
+
+void AddBatch(std::vector<Sample>* out, const std::string& name, const wal::SegmentHeader& header) {
+  std::string batch(wal::kBatchHeaderBytes, '\0');
+  batch += "the records of a batch  ";
+  wal::BatchHeader batch_header;
+  batch_header.segment = 3;
+  batch_header.number = 9;
+  batch_header.synced_through = 8;
+  batch_header.records = 1;
+  wal::SealBatch(batch_header, header.seed(), &batch);
+  out->push_back({name, batch, [header](std::string_view bytes) {
+                    const auto read = wal::DecodeBatchHeader(bytes, header, header.seed());
+                    if (!read) return Status(Code::kCorruption, "it is no batch");
+                    std::string again(bytes);
+                    wal::SealBatch(*read, header.seed(), &again);
+                    return Same(again, bytes);
                   }});
 }
 
@@ -334,22 +354,7 @@ void AddLog(std::vector<Sample>* out) {
   wal::AppendStatePayload(
       {hard_state, storage::Generation(8), {LogIndex(3), Term(2), RawMembers()}}, &payload);
   AddRecord(out, "state", wal::RecordType::kState, {}, payload);
-
-  std::string batch(wal::kBatchHeaderBytes, '\0');
-  batch += "the records of a batch  ";
-  wal::BatchHeader batch_header;
-  batch_header.segment = 3;
-  batch_header.number = 9;
-  batch_header.synced_through = 8;
-  batch_header.records = 1;
-  wal::SealBatch(batch_header, header.seed(), &batch);
-  out->push_back({"wal/batch", batch, [header](std::string_view bytes) {
-                    const auto read = wal::DecodeBatchHeader(bytes, header, header.seed());
-                    if (!read) return Status(Code::kCorruption, "it is no batch");
-                    std::string again(bytes);
-                    wal::SealBatch(*read, header.seed(), &again);
-                    return Same(again, bytes);
-                  }});
+  AddBatch(out, "wal/batch", header);
 }
 
 // The wire.
@@ -999,6 +1004,14 @@ std::vector<Sample> BoundedOutcomes() {
   return samples;
 }
 
+std::vector<Sample> SaltedSegments() {
+  std::vector<Sample> samples;
+  const wal::SegmentHeader header{{1, 2}, 3, 4, 65536, wal::kSaltedFormat, 0x9d1f03a755c2e810};
+  AddSegmentHeader(&samples, "wal/segment_header/4", header);
+  AddBatch(&samples, "wal/batch/4", header);
+  return samples;
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
@@ -1006,7 +1019,8 @@ std::vector<Release> Releases() {
           {"0.4.0", LevelThree()},         {"0.5.0", LevelFour()},
           {"0.6.0", LevelFive()},          {"0.6.1", HoldsTokensAndOperators()},
           {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
-          {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()}};
+          {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()},
+          {"0.8.0", SaltedSegments()}};
 }
 
 std::vector<Sample> LevelOne() {

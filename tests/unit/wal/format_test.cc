@@ -16,14 +16,17 @@ TEST(WalFormat, SegmentNamesSortByNumberAndNothingElseIsOne) {
 }
 
 TEST(WalFormat, EveryFlippedBitOfASegmentHeaderIsSeen) {
-  const SegmentHeader header{{1, 2}, 3, 4, 65536};
-  const std::string block = EncodeSegmentHeader(header);
-  ASSERT_TRUE(DecodeSegmentHeader(block).ok());
-  EXPECT_EQ(*DecodeSegmentHeader(block), header);
-  for (std::size_t bit = 0; bit < 64 * 8; ++bit) {
-    std::string flipped = block;
-    flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
-    EXPECT_FALSE(DecodeSegmentHeader(flipped).ok()) << "bit " << bit;
+  const SegmentHeader plain{{1, 2}, 3, 4, 65536};
+  const SegmentHeader salted{{1, 2}, 3, 4, 65536, kSaltedFormat, 5};
+  for (const auto& [header, bytes] : {std::pair(plain, 64U), std::pair(salted, 80U)}) {
+    const std::string block = EncodeSegmentHeader(header);
+    ASSERT_TRUE(DecodeSegmentHeader(block).ok());
+    EXPECT_EQ(*DecodeSegmentHeader(block), header);
+    for (std::uint32_t bit = 0; bit < bytes * 8; ++bit) {
+      std::string flipped = block;
+      flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
+      EXPECT_EQ(DecodeSegmentHeader(flipped).status().code(), Code::kCorruption) << "bit " << bit;
+    }
   }
 }
 

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <thread>
 
+#include "features/features.h"
 #include "tests/unit/wal/scratch_log.h"
 
 namespace ringfort::wal {
@@ -483,6 +484,53 @@ TEST_F(WalTest, TheFeatureLevelDecidesTheFormatOfSegments) {
   EXPECT_EQ(std::count(formats.begin() + 1, formats.end(), 3),
             static_cast<std::ptrdiff_t>(formats.size() - 1));
   EXPECT_EQ(wal_->Read(kShard, LogIndex(1), LogIndex(29), 1 << 20)->size(), 29U);
+}
+
+/// Headers of batches far ahead, for the segments from `known` on. Its maker knows all but the
+/// salt.
+std::string ForgedBatches(SegmentHeader known, int segments) {
+  known.salt = 0;
+  std::string value;
+  for (int i = 0; i < segments; ++i, ++known.sequence) {
+    std::string batch(kBatchHeaderBytes, '\0');
+    SealBatch({.segment = known.sequence, .number = 1ULL << 60, .synced_through = 1ULL << 60},
+              known.seed(), &batch);
+    value += batch;
+  }
+  return value;
+}
+
+// The run: a client puts such values. Their file is used again, and the node is restarted: behind
+// the end of its log a "batch" says that much more was synced. So it is on every node of the shard
+// [log.salt].
+TEST_F(WalTest, AValueThatLooksLikeBatchesIsNoDamage) {
+  Open();
+  wal_->SetFeatureLevel(features::kLogSegments4);
+  ASSERT_TRUE(Append(1).ok());
+  const Image image = LoadImage(dir_);
+  const std::string forged =
+      ForgedBatches(DecodeSegmentHeader(image.at(LastSegment(image))).value(), 50);
+  for (std::uint64_t index = 2; index < 300; ++index) {
+    storage::LogUpdate update = OneEntry(kShard, 1, index, 0);
+    update.entries.front().data = SharedBytes(std::string(forged));
+    ASSERT_TRUE(AppendAndWait(*wal_, {update}).ok());
+    if (index % 25 == 0) wal_->TruncatePrefix(kShard, LogIndex(index), Term(1), {});
+    if (index % 40 != 0) continue;
+    ASSERT_NO_FATAL_FAILURE(Open());
+    ASSERT_FALSE(wal_->TakeRecovery().suspect);
+  }
+}
+
+TEST_F(WalTest, SegmentsGetNoSaltBeforeItsLevel) {
+  Open();
+  wal_->SetFeatureLevel(FeatureLevel(features::kLogSegments4.value() - 1));
+  ASSERT_TRUE(Append(1).ok());
+  EXPECT_EQ(FormatsOf(dir_).back(), 3U);
+  wal_->SetFeatureLevel(features::kLogSegments4);
+  ASSERT_TRUE(Append(2).ok());
+  EXPECT_EQ(FormatsOf(dir_).back(), 4U);
+  Open();
+  EXPECT_EQ(wal_->Read(kShard, LogIndex(1), LogIndex(2), 1 << 20)->size(), 2U);
 }
 
 // What a newer release wrote is left as it is, and never quarantined.
