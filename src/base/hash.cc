@@ -1,5 +1,7 @@
 #include "base/hash.h"
 
+#include <random>
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -20,6 +22,14 @@ std::uint64_t Hash64(std::span<const std::string_view> pieces, std::uint64_t see
     XXH3_64bits_update(&state, piece.data(), piece.size());
   }
   return XXH3_64bits_digest(&state);
+}
+
+std::size_t SecretHash::operator()(std::string_view bytes) const {
+  static const std::uint64_t seed = [] {
+    std::random_device device;
+    return std::uniform_int_distribution<std::uint64_t>()(device);
+  }();
+  return Hash64(bytes, seed);
 }
 
 }  // namespace ringfort

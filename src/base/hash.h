@@ -1,6 +1,7 @@
 // XXH3, the one hash of Ringfort: ring positions and checksums.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -13,5 +14,12 @@ std::uint64_t Hash64(std::string_view bytes);
 std::uint64_t Hash64(std::string_view bytes, std::uint64_t seed);
 /// Of the pieces behind one another.
 std::uint64_t Hash64(std::span<const std::string_view> pieces, std::uint64_t seed);
+
+/// For hash tables whose keys a client chooses. Its seed is drawn once in each process, so nobody
+/// can make up keys that collide (Crosby and Wallach, "Denial of Service via Algorithmic Complexity
+/// Attacks", section 5). Nothing may depend on the order in such a table. Thread-safe.
+struct SecretHash {
+  std::size_t operator()(std::string_view bytes) const;
+};
 
 }  // namespace ringfort

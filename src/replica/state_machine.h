@@ -11,6 +11,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/hash.h"
 #include "base/ids.h"
 #include "raft/types.h"
 #include "replica/sessions.h"
@@ -68,7 +69,7 @@ class StateMachine final : private storage::MemoryState {
     std::vector<storage::Mutation> mutations;
     /// Of the first `indexed` mutations: where a key stands last, and which of them delete a range.
     /// Made when a condition asks.
-    std::unordered_map<std::string, std::size_t> last_of;
+    std::unordered_map<std::string, std::size_t, SecretHash> last_of;
     std::vector<std::size_t> ranges;
     std::size_t indexed = 0;
     /// Where the key of each of them stood before, if it did.
@@ -78,7 +79,7 @@ class StateMachine final : private storage::MemoryState {
       LogIndex version;
       ShardTime expires_at;
     };
-    std::unordered_map<std::string, Known> known;
+    std::unordered_map<std::string, Known, SecretHash> known;
     std::size_t read_bytes = 0;
     /// Of values that are written again though no command carried them: by all entries so far, and
     /// by those before the one that is being applied.

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hash.h"
 #include "storage/shard_store.h"
 
 namespace ringfort::rocks {
@@ -50,7 +51,7 @@ class RecentWrites {
     std::vector<Row> rows;
     std::size_t bytes = 0;
     /// Of the first `indexed` rows: where each key stands last.
-    boost::unordered_flat_map<std::string_view, std::size_t, std::hash<std::string_view>> newest;
+    boost::unordered_flat_map<std::string_view, std::size_t, SecretHash> newest;
     std::size_t indexed = 0;
     /// Empty before the first NextPiece.
     std::vector<const Row*> sorted;

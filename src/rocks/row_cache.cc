@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/hash.h"
+
 namespace ringfort::rocks {
 namespace {
 
@@ -17,11 +19,13 @@ constexpr std::size_t kOverheadBytes = 128;
 constexpr std::uint32_t kOffersPerEntry = 4;
 
 /// A key of the cache, on the stack. It is longer than those of blocks, which have 16 bytes.
+/// RocksDB hashes it without a seed, so it has a part that no client knows.
 class CacheKey {
  public:
   CacheKey(std::uint64_t id, std::string_view key) : size_(kPrefixBytes + key.size()) {
-    std::memcpy(bytes_, &id, sizeof(id));
-    std::memset(bytes_ + sizeof(id), 0, kPrefixBytes - sizeof(id));
+    const std::uint64_t words[] = {id, SecretHash()(key)};
+    std::memcpy(bytes_, words, sizeof(words));
+    bytes_[sizeof(words)] = 0;
     std::memcpy(bytes_ + kPrefixBytes, key.data(), key.size());
   }
   [[nodiscard]] rocksdb::Slice slice() const { return {bytes_, size_}; }

@@ -2,10 +2,14 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <ctime>
 #include <limits>
+#include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "features/features.h"
+#include "storage/encoding.h"
 #include "tests/unit/replica/commands.h"
 
 namespace ringfort::replica {
@@ -53,6 +57,39 @@ TEST_F(Batches, ConditionsAreJudgedByWhatWasBefore) {
   ExpectRefused(Do({Put("b", "2"), Check("c", proto::Condition::IF_PRESENT)}), 1,
                 Refusal::Why::kCondition);
   EXPECT_EQ(shard_.Get("b"), (Found{"1", 3}));
+}
+
+/// The word that libstdc++'s hash (MurmurHash64A) turns into `mixed` before it takes it in.
+std::uint64_t Unmixed(std::uint64_t mixed) {
+  constexpr std::uint64_t kInverse = 0x5f7a0ea7e59b19bd;  // Of its multiplier.
+  mixed *= kInverse;
+  return (mixed ^ (mixed >> 47)) * kInverse;
+}
+
+/// Long keys that differ at their ends. With bit 63, two words undo each other in that hash.
+std::vector<proto::Operation> ChecksOfKeysThatDifferIn(int bit) {
+  const std::size_t stored_before =
+      storage::EncodeDataKey(Put("", "").key().shard_key(), "").size();
+  std::vector<proto::Operation> checks;
+  for (std::uint64_t i = 0; i < 4096; ++i) {
+    std::string key(800 - stored_before, 'k');
+    for (int word = 0; word < 24; ++word) {
+      AppendLittle(&key, Unmixed(((i >> (word / 2)) & 1) << bit));
+    }
+    checks.push_back(Check(key, proto::Condition::IF_ABSENT));
+  }
+  return checks;
+}
+
+// The run: each key is compared with all before it, on every replica, and again after a restart.
+TEST_F(Batches, KeysThatAreMadeToCollideCostNoMore) {
+  const auto cost_of = [this](const std::vector<proto::Operation>& checks) {
+    const std::clock_t before = std::clock();
+    EXPECT_EQ(Do(checks).code, Code::kOk);
+    return std::clock() - before;
+  };
+  const std::clock_t usual = cost_of(ChecksOfKeysThatDifferIn(1));
+  EXPECT_LT(cost_of(ChecksOfKeysThatDifferIn(63)), 8 * usual);
 }
 
 TEST_F(Batches, ACounterBeginsAtNothingAndIsADecimalNumber) {

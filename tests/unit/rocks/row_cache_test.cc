@@ -51,6 +51,21 @@ TEST_F(RowCacheTest, GivesWhatItWasOffered) {
   EXPECT_EQ(RowOf(rows_, "b"), std::nullopt);
 }
 
+// RocksDB multiplies the last two words of such a key, each mixed with a constant. Where the first
+// is its constant, the second does not count: all rows were in one chain of one part of the cache,
+// and each get walked it.
+TEST_F(RowCacheTest, KeysThatAreMadeToCollideAreSpread) {
+  RowCache rows(rocksdb::NewLRUCache(8 << 20, /*num_shard_bits=*/6));
+  std::vector<std::string> keys;
+  for (int i = 0; i < 5000; ++i) {
+    keys.push_back(std::string(31, 'k') + "\xde\xd4\x6d\xe9\x83\x90\x97\xdb" +
+                   std::to_string(10'000'000 + i));
+    Offer(keys.back(), "v", &rows);
+  }
+  EXPECT_EQ(std::ranges::count(keys, Row("v"), [&](const auto& key) { return RowOf(rows, key); }),
+            5000);
+}
+
 TEST_F(RowCacheTest, AWriteTakesTheRowsPlace) {
   for (const char* key : {"put", "deleted", "put and deleted", "deleted and put", "other"}) {
     Offer(key, "old", &rows_);
