@@ -43,6 +43,9 @@ constexpr std::uint32_t kFewEntries = 64;
 /// What such a range counts for, so that a memtable is flushed before it has thousands: each one
 /// that is added has all of them sorted anew for the next read.
 constexpr std::int64_t kRangeBytes = std::int64_t{64} << 10;
+/// A scan passes over so many entries of a memtable in a few milliseconds. RocksDB has no bound for
+/// that where a range of the same memtable hides them; a flush drops them.
+constexpr std::uint64_t kHiddenMax = 16'384;
 
 /// Two flushes less than where RocksDB slows writes down (level0_slowdown_writes_trigger).
 constexpr unsigned long kLevel0TablesMax = 18;
@@ -314,8 +317,10 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   if (are_small) {
     const std::lock_guard lock(mutex_);
     recent_.Add(mutations);
-  } else if (Status written = Write(mutations, may_wait); !written.ok()) {
-    return written;
+  } else {
+    const std::uint64_t ranges_before = unflushed_range_deletes_;
+    if (Status written = Write(mutations, may_wait); !written.ok()) return written;
+    if (unflushed_range_deletes_ > ranges_before) CountHidden(mutations);
   }
   std::size_t applied_bytes = 0;
   for (const Mutation& one : mutations) {
@@ -324,6 +329,25 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   }
   CountUnflushed(static_cast<std::int64_t>(applied_bytes));
   return {};
+}
+
+void RocksShard::CountHidden(const std::vector<Mutation>& mutations) {
+  for (const Mutation& range : mutations) {
+    if (!IsRange(range)) continue;
+    std::uint64_t entries = 0;
+    std::uint64_t bytes = 0;
+    place_.db->GetApproximateMemTableStats(place_.family, {range.key, range.value}, &entries,
+                                           &bytes);
+    unflushed_hidden_ += entries;
+  }
+  if (unflushed_hidden_ <= kHiddenMax) return;
+  hides_many_ = true;
+  flush_wanted_ = true;
+}
+
+bool RocksShard::HidesMany() const {
+  hides_many_ = hides_many_ && (flush_wanted_ || IsFlushing());
+  return hides_many_;
 }
 
 void RocksShard::CountUnflushed(std::int64_t bytes) const {
@@ -372,6 +396,7 @@ Status RocksShard::BeginFlush(bool may_wait) {
   CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
   unflushed_deletes_ = 0;
   unflushed_range_deletes_ = 0;
+  unflushed_hidden_ = 0;
   flush_wanted_ = false;
   return {};
 }

@@ -33,6 +33,16 @@ rocksdb::ReadOptions AtDepth(ReadDepth depth) {
   return options;
 }
 
+Status ManyDeleted() {
+  return {Code::kUnavailable, "many entries are deleted (read in the pool)"};
+}
+
+/// By the iterators of this thread, so far.
+std::uint64_t MemtableSteps() {
+  const rocksdb::PerfContext* counted = rocksdb::get_perf_context();
+  return counted->next_on_memtable_count + counted->prev_on_memtable_count;
+}
+
 /// Offers entries from where `iterator` stands, until `gives_up()`.
 void TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on,
               const auto& gives_up, storage::PageBuilder* page) {
@@ -164,6 +174,7 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
 Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
                                        std::unique_lock<std::mutex> until_viewed) const {
   if (query.end.has_value() && *query.end <= query.begin) return RangePage();
+  if (depth == ReadDepth::kMemory && HidesMany()) return ManyDeleted();
   const rocksdb::Slice lower(query.begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
@@ -176,6 +187,7 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   }
   const std::uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
   const std::uint64_t skipped_before = skipped;
+  const std::uint64_t steps_before = MemtableSteps();
   CheckedIterator iterator(place_.db, place_.family, options);
   storage::PageBuilder page(query, depth, time_);  // [expiry.scan-time]
   if (until_viewed) until_viewed.unlock();
@@ -185,7 +197,7 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   };
   TakePage(&iterator, query, pauses, gives_up, &page);
   place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
-  if (gives_up()) return Status(Code::kUnavailable, "many entries are deleted (read in the pool)");
+  if (gives_up()) return ManyDeleted();
   if (pauses && iterator.paused()) {
     return Status(Code::kDeadlineExceeded, "nobody waits for the scan any more");
   }
@@ -195,7 +207,13 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
     return ReadStatus(status, "read a range of " + place_.family->GetName());
   }
   Result<RangePage> found = std::move(page).Finish();
-  if (found.ok()) found->passed_over += skipped - skipped_before;
+  if (!found.ok()) return found;
+  found->passed_over += skipped - skipped_before;
+  // What a range hides is in no count but this one, which has the older versions of entries, too.
+  const std::uint64_t steps = MemtableSteps() - steps_before;
+  if (steps > found->entries.size() + found->passed_over + kSkippedOfAPageMax) {
+    found->passed_over = steps - found->entries.size();
+  }
   return found;
 }
 

@@ -347,6 +347,47 @@ TEST(RocksStore, MemoryForWritesIsBounded) {
   for (const auto& data : shards) EXPECT_GE(data->flushed_applied().value(), At(50));
 }
 
+// The run: a queue is emptied as a range. Until the next flush each scan of it walked all its
+// entries, on a loop, and that counted for nothing.
+class EmptiedAsARange : public testing::Test {
+ protected:
+  void FillAndEmpty(int entries) {
+    ASSERT_TRUE(store_->Create({kName}).ok());
+    data_ = store_->Open(kName).value();
+    std::vector<Mutation> puts;
+    for (int i = 0; i < entries; ++i) {
+      puts.push_back({Mutation::Kind::kPut, "k" + std::to_string(1'000'000 + i), {}});
+    }
+    ASSERT_TRUE(data_->Apply(puts, At(1), true).ok());
+    ASSERT_TRUE(data_->Apply({{Mutation::Kind::kDeleteRange, "k", "l"}}, At(2), true).ok());
+  }
+  Result<storage::RangePage> Scan() const {
+    return data_->Range({.begin = "k", .end = "l"}, ReadDepth::kMemory);
+  }
+
+  const ScratchDir scratch_;
+  const std::unique_ptr<RocksStore> store_ = Open(scratch_.options());
+  std::shared_ptr<ShardData> data_;
+};
+
+TEST_F(EmptiedAsARange, ManyEntriesAreFlushedAwayAndNeverWalkedInMemory) {
+  FillAndEmpty(100'000);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  Result<storage::RangePage> page = Scan();
+  while (!page.ok() && std::chrono::steady_clock::now() < deadline) {
+    ASSERT_TRUE(data_->Range({.begin = "k", .end = "l"}, ReadDepth::kDisk).ok());
+    page = Scan();
+  }
+  ASSERT_TRUE(page.ok()) << page.status().ToString();
+  EXPECT_EQ(page->passed_over, 0U);
+  EXPECT_EQ(data_->flushed_applied().value(), At(2));
+}
+
+TEST_F(EmptiedAsARange, FewerCountAsPassedOver) {
+  FillAndEmpty(5000);
+  EXPECT_GE(Scan().value().passed_over, 5000U);
+}
+
 // The run: a queue of a million entries, all consumed, is scanned: on a loop, which meanwhile
 // misses its heartbeats.
 TEST(RocksStore, ARunOfDeletedEntriesIsNotPassedOverInMemory) {
