@@ -127,12 +127,13 @@ Result<ReplicaLoader::Loaded> ReplicaLoader::LoadAll(const proto::BootstrapRecor
   }
   Loaded loaded;
   for (const storage::RecoveredShard& shard : recovery->shards) {
+    const Tombstone own{MembersOf(shard).epoch, shard.hard_state.self};
     if (shard.generation == storage::Generation()) {
-      loaded.buried[shard.shard] = shard.hard_state.self;
+      loaded.buried[shard.shard] = own;
       continue;
     }
-    if (const std::uint64_t epoch = epochs.Of(shard.shard); MembersOf(shard).epoch < epoch) {
-      loaded.buried[shard.shard] = shard.hard_state.self;
+    if (const std::uint64_t epoch = epochs.Of(shard.shard); own.epoch < epoch) {
+      loaded.buried[shard.shard] = own;
       loaded.voids.emplace(shard.shard, LoadVoid(shard, epoch));
       continue;
     }
@@ -145,7 +146,7 @@ Result<ReplicaLoader::Loaded> ReplicaLoader::LoadAll(const proto::BootstrapRecor
     // One log that lost something does not take the others down: its primary hears that there is
     // no such replica, and makes another.
     ++loaded.quarantined;
-    loaded.buried[shard.shard] = shard.hard_state.self;
+    loaded.buried[shard.shard] = own;
     services_->log_line("shard " + std::to_string(shard.shard.value()) +
                         " is quarantined on this node: " + replica.status().message());
     // Its data are ahead of all its entries, and nobody else would cut them.

@@ -23,6 +23,21 @@
 
 namespace ringfort::node {
 
+/// What is left of a replica that was destroyed here [identity.replica-id].
+struct Tombstone {
+  /// Also 0 where a release before 0.8.0 wrote it.
+  std::uint64_t epoch = 0;
+  ReplicaId id;
+
+  /// Whether no replica `other` may be made where the shard's epoch is `known_epoch`. Two
+  /// beginnings that knew nothing of each other give out the same ids, so those of the loser bar
+  /// nobody.
+  [[nodiscard]] bool Bars(ReplicaId other, std::uint64_t known_epoch) const {
+    return other <= id && (epoch == 0 || epoch >= known_epoch);
+  }
+  auto operator<=>(const Tombstone&) const = default;
+};
+
 /// Blocks on the disk: all functions on the pool.
 class ReplicaLoader {
  public:
@@ -34,7 +49,7 @@ class ReplicaLoader {
     std::vector<std::shared_ptr<replica::Replica>> replicas;
     std::map<ShardId, VoidReplica> voids;
     /// Of shards without a replica here: the newest that was, and does not come back.
-    std::map<ShardId, ReplicaId> buried;
+    std::map<ShardId, Tombstone> buried;
     /// Logs that lost something.
     std::uint64_t quarantined = 0;
   };

@@ -177,7 +177,8 @@ void Replicas::Collect(std::function<void(LogCompactor::Shards)> then) {
 bool Replicas::MayMake(ShardId shard, ReplicaId id) const {
   const auto buried = buried_.find(shard);
   return !stopped_ && !voids_.Has(shard) && !IsChanging(shard) &&
-         (buried == buried_.end() || id > buried->second) && map_->IsPlacedOn(shard, self_.node);
+         (buried == buried_.end() || !buried->second.Bars(id, epochs_.Of(shard))) &&
+         map_->IsPlacedOn(shard, self_.node);
 }
 
 void Replicas::OnSeed(const replica::Seed& seed) {
@@ -213,7 +214,7 @@ void Replicas::MakeReplica(const std::shared_ptr<replica::Replica>& older,
     return GiveUpSeed(seed);
   }
   loops_.CellOf(shard).PublishReplica(ReplicaId());
-  NoteBuried(shard, older == nullptr ? ReplicaId() : older->self());
+  if (older != nullptr) NoteBuried(*older);
   auto made = std::make_shared<std::optional<Result<std::shared_ptr<replica::Replica>>>>();
   services_->pool->Post([this, older, seed, made, random = random_.Fork()] {
     made->emplace(MakeSeeded(seed, random));
@@ -252,31 +253,33 @@ Result<std::shared_ptr<replica::Replica>> Replicas::MakeSeeded(const replica::Se
 
 // Gone for good.
 
-void Replicas::NoteBuried(ShardId shard, ReplicaId id) {
-  ReplicaId& buried = buried_[shard];
-  buried = std::max(buried, id);
+void Replicas::NoteBuried(const replica::Replica& replica) {
+  Tombstone& buried = buried_[replica.shard()];
+  buried = std::max(buried, {replica.raft().epoch(), replica.self()});
 }
 
 void Replicas::OnRemoved(const std::shared_ptr<replica::Replica>& replica, const std::string& why) {
   if (stopped_) return;
   const ShardId shard = replica->shard();
   loops_.CellOf(shard).PublishReplica(ReplicaId());
-  NoteBuried(shard, replica->self());
+  NoteBuried(*replica);
   services_->log_line("shard " + std::to_string(shard.value()) + ": its replica " +
                       std::to_string(replica->self().value()) + " is destroyed here: " + why);
   // It holds neither the replica nor its data: they are not to end on the log's thread.
-  Bury(shard, replica->self(),
+  Bury(shard, {replica->raft().epoch(), replica->self()},
        [this, name = storage::ShardStore::Name{shard, replica->generation()},
         readers = std::weak_ptr(replica->data())] { unused_.DropLater(name, readers); });
 }
 
 // What remains in the log says that this id was here and does not come back. Not by the pool: the
 // record of a successor, whose making may have begun already, would overtake it.
-void Replicas::Bury(ShardId shard, ReplicaId self, std::function<void()> then) {
+void Replicas::Bury(ShardId shard, Tombstone gone, std::function<void()> then) {
   storage::LogUpdate update;
   update.shard = shard;
-  update.hard_state = raft::HardState{Term(), ReplicaId(), false, self};
+  update.hard_state = raft::HardState{Term(), ReplicaId(), false, gone.id};
   update.base = raft::LogBase{};
+  update.base->members.epoch = gone.epoch;
+  if (gone.epoch > 0) update.base->members.format = raft::MembersFormat::kNumbered;
   services_->log->Append({update}, [this, then = std::move(then)](const Status& status) {
     OnControl([this, then, status] { status.ok() ? then() : services_->on_fatal(status); });
   });
@@ -329,7 +332,7 @@ void Replicas::KeepVoid(const replica::Replica& replica) {
   voids_.Add(shard,
              VoidOf(replica, {replica.self(), self_.node, self_.incarnation}, epochs_.Of(shard)));
   loops_.CellOf(shard).PublishReplica(ReplicaId());
-  NoteBuried(shard, replica.self());
+  NoteBuried(replica);
   SayVoid(shard);
 }
 
@@ -367,11 +370,12 @@ void Replicas::DropVoid(ShardId shard, std::function<void()> then) {
   const VoidReplica* left = voids_.Find(shard);
   if (left == nullptr) return then();
   BeginChange(shard);
-  Bury(shard, left->copy.member.id, [this, shard, then = std::move(then)] {
-    EndChange(shard);
-    DropLater(voids_.Take(shard));
-    then();
-  });
+  Bury(shard, {left->copy.members.epoch, left->copy.member.id},
+       [this, shard, then = std::move(then)] {
+         EndChange(shard);
+         DropLater(voids_.Take(shard));
+         then();
+       });
 }
 
 void Replicas::CutVoidLog(ShardId shard) {

@@ -117,9 +117,9 @@ class Replicas {
   Result<std::shared_ptr<replica::Replica>> MakeSeeded(const replica::Seed& seed, Random random);
   void GiveUpSeed(const replica::Seed& seed);
   void OnRemoved(const std::shared_ptr<replica::Replica>& replica, const std::string& why);
-  void NoteBuried(ShardId shard, ReplicaId id);
+  void NoteBuried(const replica::Replica& replica);
   /// `then` once the log has synced it.
-  void Bury(ShardId shard, ReplicaId self, std::function<void()> then);
+  void Bury(ShardId shard, Tombstone gone, std::function<void()> then);
   void DropRepaired(storage::ShardStore::Name name, std::weak_ptr<storage::ShardData> readers);
   void OnOtherEpoch(ShardId shard, NodeId from, std::uint64_t theirs, std::uint64_t own);
   void KeepVoid(const replica::Replica& replica);
@@ -151,7 +151,7 @@ class Replicas {
   /// Shards for which a replica is being made or buried, or begins anew.
   std::set<ShardId> changing_;
   /// The newest replica of a shard that was destroyed here.
-  std::map<ShardId, ReplicaId> buried_;
+  std::map<ShardId, Tombstone> buried_;
   std::atomic<std::uint64_t> quarantined_{0};
   std::atomic<std::uint64_t> snapshot_bytes_sent_{0};
   /// When a node was last told of a shard's epoch.

@@ -198,7 +198,13 @@ void ShardRecovery::Judge(const Survey& survey, const proto::RecoverShard& reque
   proto::ShardRecovery& report = beginning->report;
   std::vector<raft::Copy> copies;
   Status busy;
+  // A node without a copy may be the only one that has heard of a new beginning.
+  std::uint64_t known_epoch = 0;
   for (const auto& [node, described] : survey.copies) {
+    known_epoch = std::max(known_epoch, described.known_epoch());
+  }
+  for (auto [node, described] : survey.copies) {
+    described.set_known_epoch(known_epoch);
     if (!described.busy().empty()) {
       busy = Status(Code::kUnavailable,
                     "node " + std::to_string(node.value()) +
@@ -238,6 +244,7 @@ void ShardRecovery::Judge(const Survey& survey, const proto::RecoverShard& reque
     report.set_term(plan->base.term.value());
     report.set_index(plan->base.index.value());
     const proto::ShardCopy& own = survey.copies.at(self_.node);
+    beginning->copy.known_epoch = own.known_epoch();  // Start sees by it what was heard since.
     report.set_unconfirmed(own.last_index() - std::min(own.last_index(), own.applied()));
   }
   if (!request.dry_run() && status.ok()) return Start(beginning);

@@ -64,7 +64,8 @@ Status CheckChoice(const Copy& copy, const std::vector<Copy>& copies, bool accep
   if (IsNewer(*newest, copy)) {
     return Refused(NameOf(*newest) + " is newer: it " + EndOf(*newest) + ", the one on node " +
                    std::to_string(copy.member.node.value()) + " " + EndOf(copy) +
-                   " (take that one; --accept-loss gives up what only it has)");
+                   (newest->damaged ? " (but that one is damaged" : " (take that one") +
+                   "; --accept-loss gives up what only it has)");
   }
   if (copy.is_void()) {
     return Refused(NameOf(copy) + " is void: the shard was begun anew without it, as epoch " +

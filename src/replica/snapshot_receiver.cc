@@ -57,7 +57,8 @@ void SnapshotReceiver::Receive(NodeId from, proto::SnapshotMessage message) {
   // A term that somebody made up must not shut out the true primary.
   const bool silent =
       transfer_ != nullptr && services_.now() - transfer_->heard_at >= 2 * tuning_.retry_after;
-  if (!silent && Term(message.term()) < term_) return;
+  const bool begun_anew = message.begin().members().epoch() > epoch_;
+  if (!silent && !begun_anew && Term(message.term()) < term_) return;
   if (message.has_begin()) OnBegin(from, message);
   if (message.has_chunk()) OnChunk(std::move(message));
 }
@@ -76,6 +77,7 @@ void SnapshotReceiver::OnBegin(NodeId from, const proto::SnapshotMessage& messag
   if (Status room = CheckRoom(); !room.ok()) return Answer(*offer, message.transfer(), room);
 
   Forget();
+  epoch_ = offer->base.members.epoch;
   term_ = offer->term;
   auto transfer = std::make_shared<Transfer>();
   transfer->id = message.transfer();

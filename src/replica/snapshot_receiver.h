@@ -131,7 +131,8 @@ class SnapshotReceiver {
   /// The one that ended last, for answers that were lost.
   std::optional<std::uint64_t> ended_id_;
   Status ended_;
-  /// Of the newest transfer.
+  /// Of the newest transfer. A higher epoch may have lower terms [member.new-epoch].
+  std::uint64_t epoch_ = 0;
   Term term_;
 };
 

@@ -28,6 +28,11 @@ bool Replica::SendSnapshot(NodeId to, proto::SnapshotMessage message) {
 
 void Replica::OnSnapshot(const env::PeerIdentity& from, proto::SnapshotMessage message) {
   if (stopped_ || ReplicaId(message.to()) != raft_.self()) return;
+  // Another beginning of the shard may have given out this id, too [member.new-epoch].
+  const std::uint64_t epoch = message.begin().members().epoch();
+  if (message.has_begin() && epoch != raft_.epoch()) {
+    return host_->OnOtherEpoch(*this, from.node, epoch);
+  }
   if (!IsGenuine(ReplicaId(message.from()), from)) return;
   if (!message.has_ack()) {
     receiver_->Receive(from.node, std::move(message));

@@ -72,6 +72,39 @@ class NodeRecovery : public LoneNodeTest {
     message.mutable_epoch()->set_epoch(epoch);
     return message;
   }
+  /// Recover, where node 2 answers the survey with `copy`.
+  proto::Response RecoverBeside(const proto::ShardCopy& copy, bool accept_loss = false) {
+    process_->transport.sent.clear();
+    AskToRecover(/*dry_run=*/false, accept_loss);
+    process_->loop.RunTasks();
+    return AnswerSurvey(copy);
+  }
+  /// As node 2. Returns what the operator hears then.
+  proto::Response AnswerSurvey(const proto::ShardCopy& copy) {
+    proto::PeerMessage message;
+    proto::ShardCopyAnswer* answer = message.mutable_epoch()->mutable_answer();
+    for (const auto& sent : process_->transport.Take(Kind::kEpoch)) {
+      answer->set_question(sent.message.epoch().question());
+    }
+    *answer->mutable_copy() = copy;
+    answer->mutable_copy()->set_node(2);
+    HearAll(message);
+    process_->loop.Pass(3s);
+    return asked_.value();
+  }
+  void Fill(const SnapshotRoute& route) {
+    for (const proto::PeerMessage& message : WholeSnapshot(route)) HearAll(message);
+  }
+  /// How many copies were discarded.
+  std::uint32_t DiscardVoid() {
+    std::vector<Incoming> requests(1);
+    requests[0].request.mutable_discard_void();
+    std::optional<proto::Response> answer;
+    requests[0].reply = [&](const proto::Response& response) { answer = response; };
+    process_->node->Handle(std::move(requests));
+    process_->loop.Pass(3s);
+    return answer.value().void_discarded().copies();
+  }
 };
 
 TEST_F(NodeRecovery, ADryRunChangesNothing) {
@@ -117,20 +150,22 @@ TEST_F(NodeRecovery, BeginsTheShardAnewAsItsOnlyVoter) {
 TEST_F(NodeRecovery, IsRefusedWhileANodeCannotSayWhatCopyItHas) {
   peers_know_ = FeatureLevel(1);
   Start();
-  process_->transport.sent.clear();
-  AskToRecover();
-  process_->loop.RunTasks();
-  proto::PeerMessage answer;
-  for (const auto& sent : process_->transport.Take(Kind::kEpoch)) {
-    answer.mutable_epoch()->mutable_answer()->set_question(sent.message.epoch().question());
-  }
-  answer.mutable_epoch()->mutable_answer()->mutable_copy()->set_node(2);
-  answer.mutable_epoch()->mutable_answer()->mutable_copy()->set_busy("it is starting");
-  HearAll(answer);
-  process_->loop.Pass(3s);
-  ASSERT_TRUE(asked_.has_value());
-  EXPECT_THAT(asked_->error().message(), HasSubstr("node 2 may have a newer copy"));
+  proto::ShardCopy copy;
+  copy.set_busy("it is starting");
+  EXPECT_THAT(RecoverBeside(copy).error().message(), HasSubstr("node 2 may have a newer copy"));
   EXPECT_EQ(OwnReplica().epoch(), 0U);
+}
+
+// The run: node 3 began the shard anew and is down now; only node 2 has heard of it. A beginning
+// here got a lower epoch, took writes, and was void as soon as node 2 spoke.
+TEST_F(NodeRecovery, HeedsTheEpochThatANodeWithoutACopyKnows) {
+  peers_know_ = FeatureLevel(1);
+  Start();
+  proto::ShardCopy none;
+  none.set_known_epoch(raft::MakeEpoch(1, NodeId(3)));
+  EXPECT_THAT(RecoverBeside(none).error().message(), HasSubstr("is void"));
+  EXPECT_EQ(RecoverBeside(none, /*accept_loss=*/true).shard_recovery().epoch(),
+            raft::MakeEpoch(2, NodeId(1)));
 }
 
 // The run: two operators at once. The other's new beginning serves, and this one would void it.
@@ -143,6 +178,17 @@ TEST_F(NodeRecovery, IsRefusedWhenAnotherBeginsTheShardAnewDuringTheSurvey) {
   process_->loop.Pass(3s);
   ASSERT_TRUE(asked_.has_value());
   EXPECT_THAT(asked_->error().message(), HasSubstr("changed meanwhile"));
+}
+
+TEST_F(NodeRecovery, AcceptsNoLossOfWhatWasBegunDuringTheSurvey) {
+  peers_know_ = FeatureLevel(1);
+  Start();
+  AskToRecover(/*dry_run=*/false, /*accept_loss=*/true);
+  process_->loop.RunTasks();
+  HearAll(EpochOfShard0(1));
+  proto::ShardCopy late;
+  late.set_known_epoch(1);
+  EXPECT_THAT(AnswerSurvey(late).error().message(), HasSubstr("changed meanwhile"));
 }
 
 TEST_F(NodeRecovery, ANodeThatIsStartingSaysSo) {
@@ -223,27 +269,65 @@ TEST_F(NodeRecovery, AVoidReplicaStaysUntilItIsDiscarded) {
   proto::PeerMessage no_member;
   no_member.mutable_stale_replica_answer()->set_replica(own);
   HearAll(no_member);
-  const auto fill = [this] {
-    const SnapshotRoute route{.to = 70'001, .from = 70'000, .term = 1 << 20, .epoch = 1};
-    for (const proto::PeerMessage& message : WholeSnapshot(route)) HearAll(message);
-  };
-  fill();
+  const SnapshotRoute route{.to = 70'001, .from = 70'000, .term = 1 << 20, .epoch = 1};
+  Fill(route);
   EXPECT_THAT(OwnStatus().void_copies(), SizeIs(1));
   EXPECT_THAT(Generations(), ElementsAre(storage::Generation(1)));
 
-  std::vector<Incoming> requests(1);
-  requests[0].request.mutable_discard_void();
-  std::optional<proto::Response> answer;
-  requests[0].reply = [&](const proto::Response& response) { answer = response; };
-  process_->node->Handle(std::move(requests));
-  process_->loop.Pass(3s);
-  ASSERT_TRUE(answer.has_value());
-  EXPECT_EQ(answer->void_discarded().copies(), 1U);
+  EXPECT_EQ(DiscardVoid(), 1U);
   EXPECT_THAT(OwnStatus().void_copies(), IsEmpty());
   EXPECT_THAT(Generations(), IsEmpty());
-  fill();
+  Fill(route);
   EXPECT_EQ(OwnReplica().epoch(), 1U) << "now another is made there";
   EXPECT_TRUE(fatal_.ok()) << fatal_.ToString();
+}
+
+// The run: two beginnings of the same count. The one that lost had come further with its ids and
+// terms, and the move of the other waited for this node for ever.
+class AfterTwoBeginnings : public NodeRecovery {
+ protected:
+  static constexpr SnapshotRoute kLoser{.to = 70'002, .from = 70'000, .term = 1 << 21, .epoch = 1};
+  static constexpr SnapshotRoute kWinner{
+      .to = 70'001, .from = 70'000, .term = 1 << 20, .epoch = 2, .transfer = 78};
+
+  void DiscardTheLoser() {
+    Start();
+    HearAll(EpochOfShard0(kLoser.epoch));
+    ASSERT_EQ(DiscardVoid(), 1U);
+    Fill(kLoser);
+    ASSERT_EQ(OwnReplica().epoch(), kLoser.epoch);
+    HearAll(EpochOfShard0(kWinner.epoch));
+    ASSERT_EQ(DiscardVoid(), 1U);
+  }
+};
+
+TEST_F(AfterTwoBeginnings, TheWinnerMayUseLowerIdsAndTerms) {
+  DiscardTheLoser();
+  Fill(kWinner);
+  EXPECT_EQ(OwnReplica().epoch(), kWinner.epoch);
+}
+
+TEST_F(AfterTwoBeginnings, ASnapshotOfTheLoserDoesNotReplaceTheWinnersCopy) {
+  DiscardTheLoser();
+  Fill(kWinner);
+  Fill({.to = kWinner.to,
+        .from = 69'999,
+        .term = kLoser.term,
+        .epoch = kLoser.epoch,
+        .transfer = 79,
+        .index = 50});
+  process_->loop.Pass(1s);
+  EXPECT_EQ(OwnReplica().epoch(), kWinner.epoch);
+  EXPECT_EQ(OwnReplica().last(), kWinner.index);
+}
+
+TEST_F(AfterTwoBeginnings, OnlyTheWinnerIsTakenAfterARestart) {
+  DiscardTheLoser();
+  Restart();
+  Fill(kLoser);
+  EXPECT_EQ(OwnReplica().epoch(), 0U);
+  Fill(kWinner);
+  EXPECT_EQ(OwnReplica().epoch(), kWinner.epoch);
 }
 
 /// Shard 0 has a put that is not committed, in the oldest segment of a log that is over its budget.

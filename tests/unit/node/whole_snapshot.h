@@ -21,6 +21,7 @@ struct SnapshotRoute {
   std::uint64_t epoch = 0;
   std::uint64_t transfer = 77;
   bool creates = true;
+  std::uint64_t index = 5;
 };
 
 /// The begin, and all chunks.
@@ -28,7 +29,7 @@ inline std::vector<proto::PeerMessage> WholeSnapshot(const SnapshotRoute& route)
   sim::MemoryShardStore store;
   const storage::ShardStore::Name name{ShardId(0), storage::Generation(1)};
   EXPECT_TRUE(store.Create({name}).ok());
-  EXPECT_TRUE(store.Open(name).value()->Apply({}, {LogIndex(5), Term(7)}, true).ok());
+  EXPECT_TRUE(store.Open(name).value()->Apply({}, {LogIndex(route.index), Term(7)}, true).ok());
   const auto snapshot = store.Export(name).value();
 
   proto::PeerMessage empty;
@@ -40,7 +41,7 @@ inline std::vector<proto::PeerMessage> WholeSnapshot(const SnapshotRoute& route)
   message->set_attempt(1);
   std::vector<proto::PeerMessage> messages{empty};
   proto::SnapshotBegin* begin = messages[0].mutable_snapshot()->mutable_begin();
-  begin->set_base_index(5);
+  begin->set_base_index(route.index);
   begin->set_base_term(7);
   begin->set_creates(route.creates);
   raft::Members members;

@@ -112,6 +112,13 @@ TEST(Recovery, TakesTheNewestUnlessTheLossIsAccepted) {
   EXPECT_EQ(accepted->base.index, LogIndex(100 + kIndexLeap));
 }
 
+TEST(Recovery, DoesNotAdviseADamagedCopy) {
+  Copy damaged = CopyOn(4, 100);
+  damaged.damaged = true;
+  EXPECT_THAT(PlanRecovery({CopyOn(1, 90), damaged}, NodeId(1), false).status().message(),
+              HasSubstr("(but that one is damaged; --accept-loss"));
+}
+
 TEST(Recovery, NeverTakesWhatCannotBeRead) {
   Copy damaged = CopyOn(1, 100);
   damaged.damaged = true;
