@@ -93,7 +93,8 @@ bool Replica::LacksRoomForRepair() const {
 // too late after a lack of room is refused for that, and so the log waits for the next.
 bool Replica::IsRepairStuck() const {
   if (import_ != nullptr || IsReceiving()) return false;
-  return raft_.role() == raft::Role::kPrimary || LacksRoomForRepair();
+  return raft_.role() == raft::Role::kPrimary || LacksRoomForRepair() ||
+         !raft_.HasLivePrimary(host_->Now());
 }
 
 std::string Replica::RepairWaitsFor() const {

@@ -420,6 +420,11 @@ TEST_F(DamagedForLong, OnAnExhaustedDiskItWaitsForNoOffer) {
   EXPECT_EQ(Cut(/*pressed=*/true), LogIndex(5));
 }
 
+TEST_F(DamagedForLong, WithoutAPrimaryItWaitsForNoOffer) {
+  follower_.replica().OnNodeDown(NodeId(1), follower_.Now());
+  EXPECT_EQ(Cut(/*pressed=*/true), LogIndex(5));
+}
+
 TEST_F(DamagedForLong, AfterASnapshotThatCameTooLateItsLogWaitsForTheNext) {
   LackRoom();
   follower_.replica().CompactLog(LogIndex(4), /*pressed=*/true);
