@@ -124,6 +124,11 @@ TEST_F(DataCommands, ScanPrintsAllPages) {
   EXPECT_EQ(json["more"], true);
 }
 
+TEST_F(DataCommands, GetAsJsonShowsWhatATerminalWouldObey) {
+  cluster_->entries[Key("k")] = {"a\xc2\x9b", 1};
+  EXPECT_THAT(Ctl({"get", "k", "--format=json"}).out, HasSubstr(R"("a\u009b")"));
+}
+
 TEST_F(DataCommands, ScanOnATerminalShowsWhatATerminalWouldObey) {
   cluster_->entries[Key("k", "\x1b[31m")] = {"a\\b\xc2\x9b", 1};
   EXPECT_EQ(Ctl({"scan", "k"}).out, "\x1b[31m\ta\\\\b\xc2\x9b\n");

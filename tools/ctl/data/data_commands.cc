@@ -90,7 +90,7 @@ int PrintFound(const cli::CommandLine& line, Terminal& terminal, const Key& key,
     PutBytes(&object, "value", found.value);
     object["version"] = found.version;
     if (found.ttl) object["ttl_ms"] = found.ttl->count();
-    terminal.out << object << "\n";
+    terminal.out << JsonText(object) << "\n";
     return cli::kDone;
   }
   terminal.out << (line.Switch("hex") ? ToHex(found.value) : found.value);
@@ -366,7 +366,7 @@ int RunLocate(const cli::CommandLine& line, Client& client, Terminal& terminal) 
     object["shard"] = shard;
     object["replicas"] = view.replicas;
     object["primary"] = view.primary_hint;
-    terminal.out << object << "\n";
+    terminal.out << JsonText(object) << "\n";
     return cli::kDone;
   }
   terminal.out << "hash      " << ToHex(hash) << "\nshard     " << shard << "\nreplicas ";
