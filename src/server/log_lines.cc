@@ -156,9 +156,11 @@ Status LogLines::WriteTo(const std::string& path) {
 }
 
 bool LogLines::Reopen() {
-  const std::lock_guard lock(queue_->mutex);
-  queue_->reopen = !queue_->path.empty();
-  return queue_->reopen;
+  Queue* const queue = Current().get();
+  if (queue == nullptr) return false;
+  const std::lock_guard lock(queue->mutex);
+  queue->reopen = !queue->path.empty();
+  return queue->reopen;
 }
 
 void LogLines::WriteJson(std::uint32_t node) {

@@ -34,8 +34,8 @@ class LogLines final : public google::LogSink {
   /// kIoError. Once.
   Status WriteTo(const std::string& path);
   /// The file may have been moved away: one of its name is opened anew. False: there is none.
-  /// Thread-safe.
-  bool Reopen();
+  /// Static as Flush is: a signal may come while the process ends. Thread-safe.
+  static bool Reopen();
   /// Lines that nobody will read. Thread-safe.
   [[nodiscard]] std::uint64_t dropped() const;
   /// Returns once all is written, or after a moment: before the process ends by itself. Of the one

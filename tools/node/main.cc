@@ -93,7 +93,7 @@ int Main(int argc, char** argv) {
                          LogLines::Flush();
                          ::_exit(exit_code);
                        },
-                   .reopen_log = [&log] { return log.Reopen(); }});
+                   .reopen_log = LogLines::Reopen});
   auto flags = ParseServerFlags(argc, argv);
   if (!flags.ok()) return Fail(flags.status(), 2);
   if (flags->log_json) log.WriteJson(flags->node.value());

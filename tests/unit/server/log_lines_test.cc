@@ -71,7 +71,7 @@ TEST_F(LogLinesTest, GoesToAFileThatMayBeMovedAway) {
   };
   {
     LogLines log(ends_[1]);
-    EXPECT_FALSE(log.Reopen()) << "there is no file";
+    EXPECT_FALSE(LogLines::Reopen()) << "there is no file";
     EXPECT_EQ(log.WriteTo("/no/such/directory/log").code(), Code::kIoError);
     ASSERT_TRUE(log.WriteTo(path).ok());
     LOG(INFO) << "one";
@@ -79,7 +79,7 @@ TEST_F(LogLinesTest, GoesToAFileThatMayBeMovedAway) {
     ASSERT_EQ(std::rename(path.c_str(), (path + ".1").c_str()), 0);
     LOG(INFO) << "two";
     LogLines::Flush();
-    EXPECT_TRUE(log.Reopen());
+    EXPECT_TRUE(LogLines::Reopen());
     LOG(INFO) << "three";
     LogLines::Flush();
   }
