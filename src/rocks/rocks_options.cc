@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
@@ -90,6 +91,14 @@ rocksdb::ColumnFamilyOptions ReplicaOptions(std::shared_ptr<rocksdb::Cache> cach
   return family;
 }
 
+/// The cache has up to 64 parts, each with a lock. A block that is larger than its part empties it,
+/// and does not stay: a part has room for the largest value, and for the filter of a large table.
+int CacheShardBits(std::uint64_t cache_bytes) {
+  constexpr std::uint64_t kPartBytesMin = 16 * kMiB;
+  return std::countr_zero(
+      std::bit_floor(std::clamp<std::uint64_t>(cache_bytes / kPartBytesMin, 1, 64)));
+}
+
 }  // namespace
 
 Budgets::Budgets(const Options& options)
@@ -97,7 +106,8 @@ Budgets::Budgets(const Options& options)
       flushes(std::make_unique<FlushPolicy>(write_buffers, options.write_buffer_bytes)),
       writes(std::make_shared<PatientWrites>(std::make_shared<NoOptionsFiles>(options.file_system),
                                              options.dir, options.write_failures)),
-      cache(rocksdb::NewLRUCache(options.block_cache_bytes, /*num_shard_bits=*/-1,
+      cache(rocksdb::NewLRUCache(options.block_cache_bytes,
+                                 CacheShardBits(options.block_cache_bytes),
                                  /*strict_capacity_limit=*/false, /*high_pri_pool_ratio=*/0.5)),
       filters(std::make_shared<ExpiryFilters>()),
       env(rocksdb::NewCompositeEnv(std::make_shared<SharedDirectories>(

@@ -314,13 +314,17 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
     if (!may_wait && RecentRows() > kDrainOnLoopMax) return Unsorted();
     if (Status drained = Drain(may_wait); !drained.ok()) return drained;
   }
+  const std::uint64_t ranges_before = unflushed_range_deletes_;
   if (are_small) {
     const std::lock_guard lock(mutex_);
     recent_.Add(mutations);
-  } else {
-    const std::uint64_t ranges_before = unflushed_range_deletes_;
-    if (Status written = Write(mutations, may_wait); !written.ok()) return written;
-    if (unflushed_range_deletes_ > ranges_before) CountHidden(mutations);
+  } else if (Status written = Write(mutations, may_wait); !written.ok()) {
+    return written;
+  }
+  unflushed_mutations_ += mutations.size();
+  if (unflushed_range_deletes_ > ranges_before && unflushed_mutations_ > kHiddenMax) {
+    hides_many_ = true;
+    flush_wanted_ = true;
   }
   std::size_t applied_bytes = 0;
   for (const Mutation& one : mutations) {
@@ -329,20 +333,6 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   }
   CountUnflushed(static_cast<std::int64_t>(applied_bytes));
   return {};
-}
-
-void RocksShard::CountHidden(const std::vector<Mutation>& mutations) {
-  for (const Mutation& range : mutations) {
-    if (!IsRange(range)) continue;
-    std::uint64_t entries = 0;
-    std::uint64_t bytes = 0;
-    place_.db->GetApproximateMemTableStats(place_.family, {range.key, range.value}, &entries,
-                                           &bytes);
-    unflushed_hidden_ += entries;
-  }
-  if (unflushed_hidden_ <= kHiddenMax) return;
-  hides_many_ = true;
-  flush_wanted_ = true;
 }
 
 bool RocksShard::HidesMany() const {
@@ -396,7 +386,7 @@ Status RocksShard::BeginFlush(bool may_wait) {
   CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
   unflushed_deletes_ = 0;
   unflushed_range_deletes_ = 0;
-  unflushed_hidden_ = 0;
+  unflushed_mutations_ = 0;
   flush_wanted_ = false;
   return {};
 }

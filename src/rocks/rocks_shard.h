@@ -124,10 +124,8 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] Result<storage::RangePage> ReadPage(
       const storage::RangeQuery& query, storage::ReadDepth depth,
       std::unique_lock<std::mutex> until_viewed) const;
-  /// After `mutations` were written: wants a flush once ranges hide many entries of the memtable.
-  /// With applying_ and state_mutex_.
-  void CountHidden(const std::vector<storage::Mutation>& mutations);
-  /// Whether that flush is not over yet. With state_mutex_.
+  /// Whether a deleted range may hide many entries of a memtable, whose flush is not over yet. With
+  /// state_mutex_.
   [[nodiscard]] bool HidesMany() const;
   /// For a call that joins RocksDB's queue of writers. kOverloaded: not without waiting.
   [[nodiscard]] Result<WriteGate::Pass> PassGate(bool may_wait) const;
@@ -184,9 +182,8 @@ class RocksShard final : public storage::ShardData,
   storage::Applied written_;                           // Guarded by applying_.
   std::uint64_t unflushed_deletes_ = 0;                // Guarded by applying_.
   mutable std::uint64_t unflushed_range_deletes_ = 0;  // Guarded by applying_.
-  /// Entries of the memtable in ranges that were deleted whole; an estimate. Guarded by applying_.
-  std::uint64_t unflushed_hidden_ = 0;
-  mutable bool hides_many_ = false;  // Guarded by state_mutex_.
+  std::uint64_t unflushed_mutations_ = 0;              // Guarded by applying_.
+  mutable bool hides_many_ = false;                    // Guarded by state_mutex_.
   std::atomic<ShardTime> next_end_{ShardTime()};
   /// A flush waits for the lists: no further one is left to the drainer, or it would wait for ever.
   std::atomic<bool> flush_wanted_{false};  // Changed with applying_.

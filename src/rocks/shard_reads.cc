@@ -20,6 +20,10 @@ using storage::ReadDepth;
 constexpr std::uint64_t kSkippedInMemoryMax = 64;
 /// Deleted entries in all, of one page.
 constexpr std::uint64_t kSkippedOfAPageMax = 2'000;
+/// Steps through memtables, of one page: old versions of entries count, too. Each step back is a
+/// search from the top.
+constexpr std::uint64_t kStepsOfAPageMax = 20'000;
+constexpr std::uint64_t kStepsBackOfAPageMax = 4'000;
 /// In the pool it looks after so many whether somebody still waits: a few milliseconds.
 constexpr std::uint64_t kSkippedAtOnce = 10'000;
 
@@ -33,8 +37,8 @@ rocksdb::ReadOptions AtDepth(ReadDepth depth) {
   return options;
 }
 
-Status ManyDeleted() {
-  return {Code::kUnavailable, "many entries are deleted (read in the pool)"};
+Status TooManySteps() {
+  return {Code::kUnavailable, "many entries are deleted or overwritten (read in the pool)"};
 }
 
 /// By the iterators of this thread, so far.
@@ -174,7 +178,7 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
 Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
                                        std::unique_lock<std::mutex> until_viewed) const {
   if (query.end.has_value() && *query.end <= query.begin) return RangePage();
-  if (depth == ReadDepth::kMemory && HidesMany()) return ManyDeleted();
+  if (depth == ReadDepth::kMemory && HidesMany()) return TooManySteps();
   const rocksdb::Slice lower(query.begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
@@ -193,11 +197,14 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   if (until_viewed) until_viewed.unlock();
   query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
   const auto gives_up = [&] {
-    return depth == ReadDepth::kMemory && skipped - skipped_before > kSkippedOfAPageMax;
+    return depth == ReadDepth::kMemory &&
+           (skipped - skipped_before > kSkippedOfAPageMax ||
+            MemtableSteps() - steps_before >
+                (query.reverse ? kStepsBackOfAPageMax : kStepsOfAPageMax));
   };
   TakePage(&iterator, query, pauses, gives_up, &page);
   place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
-  if (gives_up()) return ManyDeleted();
+  if (gives_up()) return TooManySteps();
   if (pauses && iterator.paused()) {
     return Status(Code::kDeadlineExceeded, "nobody waits for the scan any more");
   }

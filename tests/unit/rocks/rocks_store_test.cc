@@ -347,27 +347,42 @@ TEST(RocksStore, MemoryForWritesIsBounded) {
   for (const auto& data : shards) EXPECT_GE(data->flushed_applied().value(), At(50));
 }
 
+/// Of so many keys between "k" and "l".
+std::vector<Mutation> PutsOf(int first, int count) {
+  std::vector<Mutation> puts;
+  for (int i = first; i < first + count; ++i) {
+    puts.push_back({Mutation::Kind::kPut, "k" + std::to_string(1'000'000 + i), {}});
+  }
+  return puts;
+}
+
 // The run: a queue is emptied as a range. Until the next flush each scan of it walked all its
 // entries, on a loop, and that counted for nothing.
 class EmptiedAsARange : public testing::Test {
  protected:
-  void FillAndEmpty(int entries) {
-    ASSERT_TRUE(store_->Create({kName}).ok());
+  EmptiedAsARange() {
+    Options options = scratch_.options();
+    options.before_flush = [this] { ++flushes_; };
+    store_ = Open(options);
+    EXPECT_TRUE(store_->Create({kName}).ok());
     data_ = store_->Open(kName).value();
-    std::vector<Mutation> puts;
-    for (int i = 0; i < entries; ++i) {
-      puts.push_back({Mutation::Kind::kPut, "k" + std::to_string(1'000'000 + i), {}});
-    }
-    ASSERT_TRUE(data_->Apply(puts, At(1), true).ok());
-    ASSERT_TRUE(data_->Apply({{Mutation::Kind::kDeleteRange, "k", "l"}}, At(2), true).ok());
+  }
+  /// Puts so many further entries, and deletes all from the queue's start.
+  void FillAndEmpty(int entries) {
+    ASSERT_TRUE(data_->Apply(PutsOf(next_, entries), At(++index_), true).ok());
+    next_ += entries;
+    ASSERT_TRUE(data_->Apply({{Mutation::Kind::kDeleteRange, "k", "l"}}, At(++index_), true).ok());
   }
   Result<storage::RangePage> Scan() const {
     return data_->Range({.begin = "k", .end = "l"}, ReadDepth::kMemory);
   }
 
   const ScratchDir scratch_;
-  const std::unique_ptr<RocksStore> store_ = Open(scratch_.options());
+  std::atomic<int> flushes_{0};
+  std::unique_ptr<RocksStore> store_;
   std::shared_ptr<ShardData> data_;
+  std::uint64_t index_ = 0;
+  int next_ = 0;
 };
 
 TEST_F(EmptiedAsARange, ManyEntriesAreFlushedAwayAndNeverWalkedInMemory) {
@@ -383,9 +398,51 @@ TEST_F(EmptiedAsARange, ManyEntriesAreFlushedAwayAndNeverWalkedInMemory) {
   EXPECT_EQ(data_->flushed_applied().value(), At(2));
 }
 
+TEST_F(EmptiedAsARange, AgainAndAgainMakesNoStormOfFlushes) {
+  const int at_start = flushes_;
+  for (int round = 0; round < 200; ++round) FillAndEmpty(100);
+  ASSERT_TRUE(data_->Flush().ok());
+  EXPECT_EQ(flushes_ - at_start, 2) << "after 16,384 writes, and at the end";
+}
+
 TEST_F(EmptiedAsARange, FewerCountAsPassedOver) {
   FillAndEmpty(5000);
   EXPECT_GE(Scan().value().passed_over, 5000U);
+}
+
+// The run: thousands of counters under one shard key are scanned, on a loop.
+TEST(RocksStore, ManyOldVersionsAreNotPassedOverInMemory) {
+  const ScratchDir scratch;
+  const auto store = Open(scratch.options());
+  ASSERT_TRUE(store->Create({kName}).ok());
+  const auto data = store->Open(kName).value();
+  for (std::uint64_t version = 1; version <= 8; ++version) {
+    ASSERT_TRUE(data->Apply(PutsOf(0, 5000), At(version), true).ok());
+    ASSERT_TRUE(data->Range({}, ReadDepth::kDisk).ok());  // From here on they are in the memtable.
+  }
+  for (const bool reverse : {false, true}) {
+    storage::RangeQuery query{.begin = "k", .end = "l", .reverse = reverse};
+    query.entries_max = 100;
+    EXPECT_EQ(data->Range(query, ReadDepth::kMemory).value().entries.size(), 100U);
+    query.entries_max = 5000;
+    EXPECT_EQ(data->Range(query, ReadDepth::kMemory).status().code(), Code::kUnavailable);
+    EXPECT_EQ(data->Range(query, ReadDepth::kDisk).value().entries.size(), 5000U);
+  }
+}
+
+// Of 64 parts of 1 MiB none could keep it: each get read it from the disk, and emptied that part.
+TEST(RocksStore, ALargeValueStaysInASmallCache) {
+  const ScratchDir scratch;
+  Options options = scratch.options();
+  options.block_cache_bytes = 64 << 20;
+  const auto store = Open(options);
+  ASSERT_TRUE(store->Create({kName}).ok());
+  const auto data = store->Open(kName).value();
+  ASSERT_TRUE(
+      data->Apply({{Mutation::Kind::kPut, "k", std::string(8 << 20, 'v')}}, At(1), true).ok());
+  ASSERT_TRUE(data->Flush().ok());
+  ASSERT_TRUE(data->Get("k", ReadDepth::kDisk).ok());
+  EXPECT_TRUE(data->Get("k", ReadDepth::kMemory).ok());
 }
 
 // The run: a queue of a million entries, all consumed, is scanned: on a loop, which meanwhile
