@@ -9,6 +9,7 @@
 #include <chrono>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -79,6 +80,18 @@ class Recovery : public testing::Test {
     }
     return true;
   }
+  /// The shards may serve before the meta group has its first map, and a copy without one is of no
+  /// use.
+  static bool AllMetaCopiesHaveTheMap(Client& client) {
+    if (!client.ClusterState({.timeout = seconds(2)}).ok()) return false;  // Its primary has.
+    std::set<std::uint64_t> applied;
+    for (const std::uint32_t node : {1U, 2U, 3U}) {
+      const auto status = client.NodeStatus(node, {.timeout = seconds(2)});
+      if (!status.ok() || !status->meta_replica) return false;
+      applied.insert(status->meta_replica->applied);
+    }
+    return applied.size() == 1;
+  }
 
   ScratchDir scratch_;
   LocalCluster cluster_{3, kShards};
@@ -92,6 +105,7 @@ TEST_F(Recovery, FromOneNodeOfThree) {
   {
     Client client = cluster_.Connect();
     ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.CaughtUp(client); }));
+    ASSERT_TRUE(Eventually(seconds(60), [&] { return AllMetaCopiesHaveTheMap(client); }));
     PutAll(client);
     ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.CaughtUp(client); }));
     // As long as there is a majority nothing is begun anew.
@@ -206,6 +220,7 @@ TEST_F(Recovery, FromAVoidCopyTheMapIsNewerThanAllThatItsNodeHasSeen) {
   {
     Client client = cluster_.Connect();
     ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.CaughtUp(client); }));
+    ASSERT_TRUE(Eventually(seconds(60), [&] { return AllMetaCopiesHaveTheMap(client); }));
   }
   for (const std::uint32_t node : {1U, 2U, 3U}) cluster_.Kill(node);
   const auto begin_anew = [&](std::uint32_t node) {
