@@ -507,9 +507,11 @@ TEST_F(WalTest, AValueThatLooksLikeBatchesIsNoDamage) {
   Open();
   wal_->SetFeatureLevel(features::kLogSegments4);
   ASSERT_TRUE(Append(1).ok());
+  wal_.reset();
   const Image image = LoadImage(dir_);
   const std::string forged =
       ForgedBatches(DecodeSegmentHeader(image.at(LastSegment(image))).value(), 50);
+  Open();
   for (std::uint64_t index = 2; index < 300; ++index) {
     storage::LogUpdate update = OneEntry(kShard, 1, index, 0);
     update.entries.front().data = SharedBytes(std::string(forged));
@@ -522,13 +524,15 @@ TEST_F(WalTest, AValueThatLooksLikeBatchesIsNoDamage) {
 }
 
 TEST_F(WalTest, SegmentsGetNoSaltBeforeItsLevel) {
-  Open();
-  wal_->SetFeatureLevel(FeatureLevel(features::kLogSegments4.value() - 1));
-  ASSERT_TRUE(Append(1).ok());
-  EXPECT_EQ(FormatsOf(dir_).back(), 3U);
-  wal_->SetFeatureLevel(features::kLogSegments4);
-  ASSERT_TRUE(Append(2).ok());
-  EXPECT_EQ(FormatsOf(dir_).back(), 4U);
+  const auto format_at = [this](FeatureLevel level, std::uint64_t index) {
+    Open();
+    wal_->SetFeatureLevel(level);
+    EXPECT_TRUE(Append(index).ok());
+    wal_.reset();  // An open log renames the segments that it has left.
+    return FormatsOf(dir_).back();
+  };
+  EXPECT_EQ(format_at(FeatureLevel(features::kLogSegments4.value() - 1), 1), 3U);
+  EXPECT_EQ(format_at(features::kLogSegments4, 2), 4U);
   Open();
   EXPECT_EQ(wal_->Read(kShard, LogIndex(1), LogIndex(2), 1 << 20)->size(), 2U);
 }
