@@ -1,0 +1,200 @@
+// When and how a replica's data are flushed: always behind a last batch with their marks.
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "rocks/rocks_shard.h"
+#include "rocks/rocks_status.h"
+#include "storage/encoding.h"
+
+namespace ringfort::rocks {
+namespace {
+
+using storage::Applied;
+using storage::Mutation;
+
+/// Two flushes less than where RocksDB slows writes down (level0_slowdown_writes_trigger).
+constexpr unsigned long kLevel0TablesMax = 18;
+constexpr std::chrono::milliseconds kCompactionLookPause{50};
+constexpr std::chrono::microseconds kFlushLookPauseMin{100};
+constexpr std::chrono::microseconds kFlushLookPauseMax{2000};
+
+}  // namespace
+
+bool RocksShard::IsFlushing() const {
+  std::uint64_t flushing = 0;
+  return place_.db->GetIntProperty(place_.family, rocksdb::DB::Properties::kNumImmutableMemTable,
+                                   &flushing) &&
+         flushing > 0;
+}
+
+Status RocksShard::MakeRoom(bool may_wait) {
+  if (!place_.flushes->IsExhausted()) return {};
+  if (!may_wait) {
+    return {Code::kOverloaded, "the memory for writes is full (try again once some is flushed)"};
+  }
+  // Gives back this replica's own memory, behind the flushes that are under way. On a full disk
+  // that could take for ever, and reads wait for what is committed: it is applied beyond the
+  // budget. It is little, since a node takes no writes once it has noticed.
+  if (!IsFlushing()) {
+    // Where others hold RocksDB's writes up, this one waits for them, too.
+    const Status begun = BeginFlush(may_wait);
+    if (!begun.ok() && begun.code() != Code::kOverloaded) return begun;
+  }
+  AwaitFlushesWhileThereIsRoom();
+  return {};
+}
+
+void RocksShard::AwaitFlushesWhileThereIsRoom() const {
+  while (IsFlushing() && !place_.writes->IsWaiting() && place_.errors->health().ok()) {
+    std::this_thread::sleep_for(kFlushLookPauseMax);
+  }
+}
+
+bool RocksShard::HidesMany() const {
+  hides_many_ = hides_many_ && (flush_wanted_ || IsFlushing());
+  return hides_many_;
+}
+
+void RocksShard::CountUnflushed(std::int64_t bytes) const {
+  unflushed_bytes_ += static_cast<std::uint64_t>(bytes);
+  place_.flushes->CountUnflushed(bytes);
+}
+
+Status RocksShard::WriteLast(bool may_wait) {
+  if (Status health = place_.errors->health(); !health.ok()) return health;
+  if (Status drained = Drain(may_wait); !drained.ok()) return drained;
+  std::unique_lock lock(state_mutex_);
+  std::vector<Mutation> last = state_ == nullptr ? left_behind_ : state_->Unwritten();
+  lock.unlock();  // A state that is detached meanwhile leaves the same behind.
+  const Applied now = applied();
+  if (last.empty() && now == written_) return {};
+  last.push_back({Mutation::Kind::kPut, storage::AppliedKey(), storage::EncodeApplied(now)});
+  if (Status status = Write(last, may_wait); !status.ok()) return status;
+  lock.lock();
+  if (state_ != nullptr) state_->MarkWritten();
+  left_behind_.clear();
+  written_ = now;
+  return {};
+}
+
+Status RocksShard::BeginFlush(bool may_wait) {
+  // It would wait behind the others for room on the disk; and at the fourth memtable that waits,
+  // RocksDB stops the writes of all shards, and with them every read of what is committed.
+  if (place_.writes->IsWaiting() && IsFlushing()) {
+    return {Code::kOverloaded, "a flush waits for room on the disk (make room there)"};
+  }
+  if (Status last = WriteLast(may_wait); !last.ok()) return last;
+  const Result<WriteGate::Pass> pass = PassGate(may_wait);
+  if (!pass.ok()) return pass.status();
+  rocksdb::FlushOptions options;
+  options.wait = false;
+  options.allow_write_stall = true;  // As when RocksDB chooses the moment: this one is as good.
+  const rocksdb::Status begun = place_.db->Flush(options, place_.family);
+  if (begun.IsTryAgain()) {
+    return {Code::kOverloaded, "flushes are behind (try again once they have caught up)"};
+  }
+  if (!begun.ok()) {
+    const Status error = FinalStatus(begun, "flush " + place_.family->GetName());
+    place_.errors->Record(error);
+    return error;
+  }
+  CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
+  unflushed_deletes_ = 0;
+  unflushed_range_deletes_ = 0;
+  unflushed_mutations_ = 0;
+  flush_wanted_ = false;
+  return {};
+}
+
+void RocksShard::FlushSoon(std::unique_lock<std::mutex> applying) {
+  TryHandOver();
+  flush_wanted_ = true;
+  // It fails while the drainer ends its last piece, who then finds this lock taken.
+  if (!HasSealed() && BeginFlush(/*may_wait=*/false).ok()) return;
+  applying.unlock();  // First: the drainer begins a flush only when it gets this lock.
+  place_.drainer->Wake(this);
+}
+
+void RocksShard::TryFlush() {
+  // Each Apply of the others asks: the lock would turn this replica's own away.
+  if (flush_wanted_ && HasSealed()) return place_.drainer->Wake(this);
+  if (std::unique_lock lock(applying_, std::try_to_lock); lock) FlushSoon(std::move(lock));
+}
+
+Result<Applied> RocksShard::flushed_applied() const {
+  // Without a WAL this tier leaves the memtables out; tests/unit/rocks holds RocksDB to it.
+  return ReadApplied(place_, rocksdb::kPersistedTier);
+}
+
+Status RocksShard::Flush() {
+  return FlushUntil(std::chrono::steady_clock::time_point::max());
+}
+
+// By looking from time to time: to wait inside RocksDB is to flush once more what came meanwhile,
+// without its marks.
+Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
+  auto pause = kFlushLookPauseMin;
+  const auto wait = [&pause, end] {
+    if (std::chrono::steady_clock::now() >= end) return false;
+    std::this_thread::sleep_for(pause);
+    pause = std::min(2 * pause, kFlushLookPauseMax);
+    return true;
+  };
+  const Status late(Code::kDeadlineExceeded, "the flush takes longer than it may");
+  // Of a mark that is new: once it is flushed, so is all that was applied by then. A shard that is
+  // written to all the time is always flushing something.
+  std::optional<Applied> awaited;
+  for (bool begun = false; !begun;) {
+    if (Status health = place_.errors->health(); !health.ok()) return health;
+    std::unique_lock lock(applying_);
+    const Applied before = written_;
+    const Status status = BeginFlush(/*may_wait=*/true);
+    begun = status.ok();
+    if (!begun && status.code() != Code::kOverloaded) return status;
+    if (written_ != before) awaited = written_;
+    lock.unlock();
+    if (!begun && !wait()) return late;
+  }
+  while (IsFlushing()) {
+    if (Status health = place_.errors->health(); !health.ok()) return health;
+    if (awaited) {
+      const Result<Applied> flushed = flushed_applied();
+      if (flushed.ok() && *flushed >= *awaited) return {};
+    }
+    if (!wait()) return late;
+  }
+  return place_.errors->health();
+}
+
+Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush() {
+  while (true) {
+    if (Status flushed = Flush(); !flushed.ok()) return flushed;  // Most of it, without the lock.
+    std::unique_lock lock(applying_);
+    if (FlushWouldWaitForCompaction()) {
+      lock.unlock();
+      std::this_thread::sleep_for(kCompactionLookPause);
+      continue;
+    }
+    // The rest is not left to RocksDB, which would keep the lock for as long as the disk is full.
+    const Status begun = BeginFlush(/*may_wait=*/true);
+    if (begun.code() == Code::kOverloaded) continue;
+    if (!begun.ok()) return begun;
+    AwaitFlushesWhileThereIsRoom();
+    if (!IsFlushing()) return lock;
+  }
+}
+
+bool RocksShard::FlushWouldWaitForCompaction() const {
+  std::string tables;
+  place_.db->GetProperty(place_.family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0",
+                         &tables);
+  // Damaged data are not compacted, and nothing waits for it.
+  return std::strtoul(tables.c_str(), nullptr, 10) >= kLevel0TablesMax &&
+         !place_.db->GetOptions(place_.family).disable_auto_compactions;
+}
+
+}  // namespace ringfort::rocks
