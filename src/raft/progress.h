@@ -68,15 +68,16 @@ class CatchUpRounds {
   /// Ends the round if `match` has reached its target, and begins one if none is under way.
   void Count(MonotonicTime now, LogIndex match, LogIndex last, Duration round_max) {
     if (started_at_ != kNever) {
+      const bool is_in_time = now - started_at_ < round_max;
+      caught_up_ = is_in_time && (caught_up_ || match >= target_);
       if (match < target_) return;
-      caught_up_ = now - started_at_ < round_max;
     }
     target_ = last;
     started_at_ = now;
   }
   void Reset() { *this = {}; }
 
-  /// The last round was shorter than `round_max`.
+  /// The last round was shorter than `round_max`, and so is this one so far.
   [[nodiscard]] bool caught_up() const { return caught_up_; }
 
  private:

@@ -102,13 +102,9 @@ void Raft::FinishReads(MonotonicTime now) {
   if (!lease && (!under_way || now - reads_.newest_at >= options_.retry_after)) {
     const bool waiting = std::any_of(reads_.waiting.begin(), reads_.waiting.end(),
                                      [](const ReadRounds::Read& read) { return read.round == 0; });
-    if (waiting || under_way) {
-      // A lost probe: those that waited for it move on to the new round, which proves no less.
-      for (ReadRounds::Read& read : reads_.waiting) {
-        if (under_way) read.round = 0;
-      }
-      StartReadRound(now);
-    }
+    // The probe may be lost, or only slow: a read keeps its round, and a later one confirms it,
+    // too.
+    if (waiting || under_way) StartReadRound(now);
   }
   while (!reads_.waiting.empty() && (lease || (reads_.waiting.front().round != 0 &&
                                                RoundConfirmed(reads_.waiting.front().round)))) {
