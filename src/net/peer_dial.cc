@@ -11,6 +11,9 @@ namespace {
 /// Name resolution and all of a name's addresses.
 constexpr Duration kConnectTimeout = std::chrono::seconds(1);
 constexpr Duration kSynAnswerMax = std::chrono::milliseconds(250);
+/// With Target::is_patient; the handshake of TLS is among the first.
+constexpr Duration kPatientConnectTimeout = std::chrono::seconds(5);
+constexpr Duration kPatientSynAnswerMax = std::chrono::seconds(2);
 constexpr Duration kReplyTimeout = std::chrono::seconds(5);
 
 }  // namespace
@@ -31,7 +34,8 @@ void PeerDial::Start(ConnectionGroup* group, std::size_t outbox_bytes_max) {
     options.credentials = trust.keyring->current();
   }
   connection_ = std::make_shared<Connection>(loop_, group, shared_from_this(), options);
-  connection_->Dial(target_.address, kConnectTimeout, kSynAnswerMax);
+  connection_->Dial(target_.address, target_.is_patient ? kPatientConnectTimeout : kConnectTimeout,
+                    target_.is_patient ? kPatientSynAnswerMax : kSynAnswerMax);
 }
 
 void PeerDial::Abandon(Status why) {

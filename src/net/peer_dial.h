@@ -47,6 +47,8 @@ class PeerDial final : public Connection::Handler, public std::enable_shared_fro
     env::Lane lane = env::Lane::kLiveness;
     /// Without TLS, though this node has it.
     bool plainly = false;
+    /// It waits seconds for the answer to its SYN, in place of 250 ms.
+    bool is_patient = false;
   };
 
   /// `owner` is told until Abandon().

@@ -57,8 +57,12 @@ void PeerLane::Hurry() {
     return;
   }
   if (timer_ == 0 || rejected_) return;
-  // What was asked a moment ago is about to be answered.
-  if (!asked_.empty() && now - asked_.back()->opened_at() < kLastedMin) return;
+  if (!asked_.empty()) {
+    // What was asked a moment ago is about to be answered. And each hello hurries the peer: behind
+    // a long tunnel, two nodes would keep replacing hellos before their answers have come.
+    if (now - asked_.back()->opened_at() < kLastedMin || now < may_ask_again_at_) return;
+    may_ask_again_at_ = now + kOneMoreAfter;
+  }
   loop_->Cancel(timer_);
   Dial();
 }
@@ -87,11 +91,13 @@ void PeerLane::Suspect() {
 
 void PeerLane::Dial() {
   timer_ = 0;
+  Start({places_->next(), node_, lane_, plainly_}, &connecting_);
+}
+
+void PeerLane::Start(PeerDial::Target target, std::shared_ptr<PeerDial>* dial) {
   PeerDialOwner* const owner = this;
-  connecting_ =
-      std::make_shared<PeerDial>(owner, loop_, owner_->NextDial(node_),
-                                 PeerDial::Target{places_->next(), node_, lane_, plainly_});
-  connecting_->Start(group_, outbox_bytes_max_);
+  *dial = std::make_shared<PeerDial>(owner, loop_, owner_->NextDial(node_), std::move(target));
+  (*dial)->Start(group_, outbox_bytes_max_);
 }
 
 void PeerLane::DialAfter(Duration pause) {
@@ -113,12 +119,18 @@ Duration PeerLane::NextPause() {
 void PeerLane::AbandonAttempts(const Status& why) {
   for (const auto& asked : std::exchange(asked_, {})) asked->Abandon(why);
   if (const auto connecting = std::exchange(connecting_, nullptr)) connecting->Abandon(why);
+  if (const auto patient = std::exchange(patient_, nullptr)) patient->Abandon(why);
 }
 
 // What becomes of a dial.
 
-void PeerLane::OnDialOpen(PeerDial* /*dial*/) {
-  asked_.push_back(std::exchange(connecting_, nullptr));
+void PeerLane::OnDialOpen(PeerDial* dial) {
+  asked_.push_back(std::exchange(dial == patient_.get() ? patient_ : connecting_, nullptr));
+  // Hellos leave in the order of their numbers.
+  for (const auto& other :
+       {std::exchange(patient_, nullptr), std::exchange(connecting_, nullptr)}) {
+    if (other != nullptr) other->Abandon({Code::kCancelled, "another dial was answered first"});
+  }
   DialAfter(kOneMoreAfter);
 }
 
@@ -147,6 +159,7 @@ void PeerLane::Adopt() {
     return;
   }
   places_->Reached(dial->address());
+  patient_turn_ = 0;
   rejected_ = false;
   reported_.clear();
 }
@@ -176,6 +189,14 @@ void PeerLane::OnDialEnded(PeerDial* dial, const CloseReason& reason) {
     suspect_ = false;
   } else if (dial == connecting_.get()) {
     connecting_ = nullptr;
+    // A SYN that is not answered in time is lost, or the way is long.
+    if (reason.kind == CloseReason::Kind::kUnreachable && patient_ == nullptr && asked_.empty() &&
+        loop_->Now() - ended->began_at() >= kDialPauseMax) {
+      Start({places_->At(patient_turn_++), node_, lane_, plainly_, /*is_patient=*/true}, &patient_);
+    }
+  } else if (dial == patient_.get()) {
+    patient_ = nullptr;
+    if (reason.kind == CloseReason::Kind::kUnreachable) return;  // The quick ones say so, too.
   } else {
     std::erase(asked_, ended);
   }

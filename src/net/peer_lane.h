@@ -77,6 +77,7 @@ class PeerLane final : private PeerDialOwner, public std::enable_shared_from_thi
   void OnDialEnded(PeerDial* dial, const CloseReason& reason) override;
 
   void Dial();
+  void Start(PeerDial::Target target, std::shared_ptr<PeerDial>* dial);
   /// Unless a dial is under way, or none is wanted.
   void DialAfter(Duration pause);
   /// Lets the newest of those that were asked carry the lane, if it has answered.
@@ -103,8 +104,14 @@ class PeerLane final : private PeerDialOwner, public std::enable_shared_from_thi
   bool suspect_ = false;
   /// Its SYN is not answered yet.
   std::shared_ptr<PeerDial> connecting_;
+  /// The same, beside a row of those: it waits as long as a far peer needs.
+  std::shared_ptr<PeerDial> patient_;
+  /// It goes through the places by itself.
+  std::size_t patient_turn_ = 0;
   /// Connected, and not adopted: mostly waiting for an answer. The newest is the last.
   std::vector<std::shared_ptr<PeerDial>> asked_;
+  /// Until then Hurry adds none to those.
+  MonotonicTime may_ask_again_at_ = kNever;
   /// When the next is dialed.
   env::TimerId timer_ = 0;
   Duration pause_;

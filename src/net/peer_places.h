@@ -28,7 +28,9 @@ class PeerPlaces {
 
   [[nodiscard]] const Address& planned() const { return planned_; }
   /// To be dialed next.
-  [[nodiscard]] const Address& next() const { return places_[turn_ % places_.size()]; }
+  [[nodiscard]] const Address& next() const { return At(turn_); }
+  /// The likeliest first, round and round.
+  [[nodiscard]] const Address& At(std::size_t turn) const { return places_[turn % places_.size()]; }
   /// The newest process has answered there.
   void Reached(const Address& address);
   /// Nobody answered there, or another did. True: there is a place that was not tried since.

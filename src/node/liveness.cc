@@ -8,8 +8,14 @@
 namespace ringfort::node {
 namespace {
 
-// Heartbeats that wait for their answer; older ones prove nothing that newer ones do not.
+// Heartbeats that wait for their answer, beside those of the time below; older ones prove nothing
+// that newer ones do not.
 constexpr std::size_t kSentMax = 64;
+// An election timeout has at least so many leases, and a lease so many beats.
+constexpr int kLeasesOfATimeout = 3;
+constexpr int kBeatsOfALease = 3;
+// No node can be configured to ask for less (ringfortd --lease_ms).
+constexpr Duration kLeaseMin = std::chrono::milliseconds(20);
 // After so many without an answer the link may be dead, and TCP would find out late.
 constexpr int kUnansweredMax = 3;
 
@@ -129,17 +135,27 @@ void Liveness::Start() {
 
 void Liveness::Beat() {
   if (stopped_) return;
+  const MonotonicTime now = services_.control->Now();
+  const bool is_own_beat = now >= own_beat_at_;
+  own_beat_at_ = NextMultiple(now, options_.interval);
+  MonotonicTime next = own_beat_at_;
   for (const auto& [node, peer] : peers()) {
-    if (peer->linked) DoubtLink(peer.get());
+    if (!peer->linked) continue;
+    if (is_own_beat) DoubtLink(peer.get());
+    // A peer with shorter times would take this node for dead between two of its beats.
+    const Duration needed = peer->their_lease / kBeatsOfALease;
+    if (needed < options_.interval && now < PromisedUntil(node))
+      next = std::min(next, now + needed);
   }
   SendAll();
-  services_.control->RunAt(NextMultiple(services_.control->Now(), options_.interval),
-                           [this] { Beat(); });
+  services_.control->RunAt(next, [this] { Beat(); });
 }
 
 // Counted in beats, not in messages: a beat is long enough for an answer to have come.
 void Liveness::DoubtLink(Peer* peer) {
-  if (peer->unanswered_beats >= kUnansweredMax) {
+  // While the peer replaces its own connection, its answers are lost for a round trip. Far nodes
+  // would take turns at that for ever.
+  if (peer->unanswered_beats >= kUnansweredMax + 2 * RoundTripTo(peer->node) / options_.interval) {
     services_.transport->Redial(peer->node, env::Lane::kLiveness);
   }
   ++peer->unanswered_beats;
@@ -240,7 +256,9 @@ void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
   }
   // The lease counts from here: before the message can leave.
   peer->sent.push_back({peer->sequence, services_.control->Now(), peer->list});
-  if (peer->sent.size() > kSentMax) peer->sent.pop_front();
+  const auto beats =
+      static_cast<std::size_t>(kLeasesOfATimeout * options_.lease / options_.interval);
+  if (peer->sent.size() > kSentMax + beats) peer->sent.pop_front();
   services_.transport->Send(peer->node, env::Lane::kLiveness, message.SerializeAsString());
 }
 
@@ -307,6 +325,8 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   peer->room = static_cast<storage::DiskRoom>(std::min(heartbeat.disk_room(), kWorst));
   const MonotonicTime now = services_.control->Now();
   clock_.Hear(from.node, heartbeat.wall_us(), now);
+  peer->their_lease =
+      std::max<Duration>(std::chrono::milliseconds(heartbeat.promise_ms()), kLeaseMin);
   const Duration promise =
       std::max(options_.lease, CrediblePromise(heartbeat.promise_ms(), options_.longest_promise));
   // First the promise, then the marks [liveness.mark-first]: a vote does it the other way round.

@@ -125,6 +125,8 @@ class Liveness {
     Incarnation their_incarnation;
     BootNumber their_boot;
     std::uint64_t their_version = 0;
+    /// What it asks to be promised, which tells how long it waits for a heartbeat.
+    Duration their_lease = Duration::max();
     List their_list = std::make_shared<LedShards>();
     /// The list of which every shard was followed, and LivenessCells::changes() before that look.
     std::pair<List, std::uint64_t> all_followed;
@@ -190,6 +192,8 @@ class Liveness {
     bool operator==(const Led&) const = default;
   };
   std::map<ShardId, Led> leads_;
+  /// The next by options_.interval; a peer may need others before it.
+  MonotonicTime own_beat_at_ = kNever;
   bool lists_stale_ = false;
   bool send_posted_ = false;
   bool stopped_ = false;

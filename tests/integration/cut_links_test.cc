@@ -41,11 +41,11 @@ class CutLinks : public testing::Test {
   static void SetUpTestSuite() {
     // The links' time is measured, not that of what else the machine does. Best effort.
     static_cast<void>(::setpriority(PRIO_PROCESS, 0, -15));
-    cannot_ = SeparateMachines::Enter();
   }
 
   void SetUp() override {
-    if (!cannot_.empty()) GTEST_SKIP() << cannot_;
+    if (const std::string cannot = SeparateMachines::Enter(); !cannot.empty())
+      GTEST_SKIP() << cannot;
     const std::string dir = dir_.path().string();
     machines_ = std::make_unique<SeparateMachines>(kNodes, dir);
     std::ofstream config(dir + "/cluster.textproto");
@@ -172,7 +172,6 @@ class CutLinks : public testing::Test {
     }
   }
 
-  static std::string cannot_;
   ScratchDir dir_;
   std::unique_ptr<SeparateMachines> machines_;
   std::vector<std::unique_ptr<Process>> nodes_;
@@ -181,11 +180,22 @@ class CutLinks : public testing::Test {
   std::atomic<bool> stop_{false};
 };
 
-std::string CutLinks::cannot_;
-
 TEST_F(CutLinks, AreBackWithin500MillisecondsOfTheHeal) {
   CutEachWay(seconds(1));
   CutEachWay(seconds(5));
+}
+
+// The run: another continent. No SYN was waited for long enough, and no round of a read.
+TEST_F(CutLinks, NodesThatAreFarApartLinkAndAnswerReads) {
+  machines_->Set({{1, 2}, {2, 1}, {1, 3}, {3, 1}, {2, 3}, {3, 2}}, {.delay = milliseconds(150)});
+  for (std::uint32_t node = 1; node <= kNodes; ++node) machines_->Reset(node, node % kNodes + 1);
+  const Clock::time_point since = Clock::now() + milliseconds(500);
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return Quietest(since).empty(); })) << Quietest(since);
+  const auto put = (*client_)->Put("far", "away", {.timeout = seconds(20)});
+  ASSERT_TRUE(put.ok()) << put.status().ToString();
+  const Result<Found> found = (*client_)->Get("far", {.timeout = seconds(20)});
+  ASSERT_TRUE(found.ok()) << found.status().ToString();
+  EXPECT_EQ(found->value, "away");
 }
 
 /// Takes five minutes: RINGFORT_LONG_CUTS=1 tests/integration_cut_links --gtest_filter='Long*'

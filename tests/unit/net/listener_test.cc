@@ -441,6 +441,8 @@ TEST_F(ListenerTest, SilentConnectionsKeepNobodyOut) {
   for (int i = 0; i < 40; ++i) {
     silent.push_back(std::make_unique<RawSocket>(listener_->port()));
   }
+  // Or those that still wait to be accepted would push out a client that is slow with its hello.
+  EXPECT_TRUE(Reaches(listener_->counters().accepted, 40));
   EXPECT_TRUE(Reaches(listener_->counters().open_connections, 4));
   Client();
   EXPECT_FALSE(silent.front()->IsOpen());

@@ -536,6 +536,21 @@ TEST(PeerLinksTest, AConnectionThatGetsNoHelloIsKeptWithOneMoreASecond) {
   EXPECT_EQ(first->ReadGoodbye(), Code::kOk) << "closed once another carries the lane";
 }
 
+// The run: a tunnel with 220 ms. Each hello made the other node dial anew, 20 times a second.
+TEST(PeerLinksTest, HellosOfThePeerReplaceAnOwnOneOnceASecond) {
+  TestNode one(1, 1);
+  FakePeer peer;
+  one.Know(2, peer.port());
+  const auto first_at = Clock();
+  for (int lane = 0; lane < 2; ++lane) peer.TakeHello();
+  for (std::uint64_t dial = 1; dial <= 3; ++dial) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(120));
+    EXPECT_TRUE(ReadsReply(DialAsTwo(&one, dial, 7).get()));
+  }
+  for (int hello = 0; hello < 3; ++hello) peer.TakeHello();
+  EXPECT_GE(Clock() - first_at, std::chrono::milliseconds(950));
+}
+
 // What refuses stands on the way: the peer itself is heard. False: the test stood still for so long
 // that the peer was not, and the run shows nothing.
 bool ExpectNotGoneWhileHeard(Duration heartbeat_interval) {

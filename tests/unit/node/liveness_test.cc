@@ -43,17 +43,19 @@ class LivenessTest : public testing::Test {
                                  [](NodeId) { return storage::DiskRoom::kEnough; },
                                  [] { return FeatureLevel(); },
                                  {}};
-    std::vector<ShardLoop*> loops;
     for (auto& shard_loop : shard_loops_) {
       shard_loop = std::make_unique<ShardLoop>(ShardLoopOptions(), services);
       shard_loop->Start();
-      loops.push_back(shard_loop.get());
+      loops_.push_back(shard_loop.get());
     }
     for (int i = 0; i < 6; ++i) cells_.Add();
     for (int i = 0; i < 5; ++i) cells_[static_cast<std::size_t>(i)].PublishReplica(ReplicaId(7));
+    Make({.longest_promise = 1s});
+  }
+  void Make(const LivenessOptions& options) {
     liveness_ = std::make_unique<Liveness>(
-        LivenessOptions{.longest_promise = 1s}, NodeId(1), BootNumber(kOwnBoot),
-        Liveness::Services{&loop_, &transport_, &cells_, loops, &log_, 600ms,
+        options, NodeId(1), BootNumber(kOwnBoot),
+        Liveness::Services{&loop_, &transport_, &cells_, loops_, &log_, 600ms,
                            [this] { return room_; }, [](NodeId, const std::string&) {}, &wall_});
     liveness_->SetPeers({NodeId(1), NodeId(2), NodeId(3)});
   }
@@ -118,6 +120,7 @@ class LivenessTest : public testing::Test {
   storage::DiskRoom room_ = storage::DiskRoom::kEnough;
   StoppedWallClock wall_;
   std::unique_ptr<ShardLoop> shard_loops_[2];
+  std::vector<ShardLoop*> loops_;
   replica::LivenessCells cells_;
   std::unique_ptr<Liveness> liveness_;
 };
@@ -388,6 +391,45 @@ TEST_F(LivenessTest, ALateAnswerIsAnAnswer) {
     if (i == 8) transport_.redialed.clear();
   }
   EXPECT_THAT(transport_.redialed, IsEmpty());
+}
+
+TEST_F(LivenessTest, AFarPeerMayBeSilentForTwoRoundTripsMore) {
+  liveness_->SetPeers({NodeId(1), NodeId(2)});
+  liveness_->Start();
+  const proto::HeartbeatAck first = AckOf(NextBeat(2));
+  loop_.Pass(300ms);
+  liveness_->OnAck(Peer(2), first);
+  transport_.redialed.clear();
+  loop_.Pass(750ms);
+  EXPECT_THAT(transport_.redialed, IsEmpty());
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.redialed, SizeIs(1));
+}
+
+TEST_F(LivenessTest, AnAnswerCountsThoughManyBeatsWereSentMeanwhile) {
+  Make({.interval = 1ms});
+  liveness_->Start();
+  const proto::HeartbeatAck ack = AckOf(NextBeat(2));
+  loop_.Pass(50ms);
+  liveness_->OnAck(Peer(2), ack);
+  EXPECT_GE(liveness_->RoundTripTo(NodeId(2)), 50ms);
+}
+
+// The run: the times are made shorter, node by node. Those that had them deposed the others'
+// primaries.
+TEST_F(LivenessTest, BeatsAsOftenAsAPeerWithShorterTimesNeeds) {
+  Make({.interval = 1s, .lease = 3s, .longest_promise = 3s});
+  liveness_->SetPeers({NodeId(1), NodeId(2)});
+  Answer(Beat(1, 1, Leads{}));
+  liveness_->Start();
+  transport_.sent.clear();
+  loop_.Pass(1s);
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeat), SizeIs(testing::Ge(15)));
+  EXPECT_THAT(transport_.redialed, IsEmpty()) << "others may hold their answers for a second";
+  loop_.Pass(3s);
+  transport_.sent.clear();
+  loop_.Pass(1s);
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeat), SizeIs(1)) << "that peer is heard no more";
 }
 
 // A change of what the node leads is said at once, several times within a beat.
