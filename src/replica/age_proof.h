@@ -1,6 +1,7 @@
 // How old a follower's data are at most, as far as it can prove it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -22,43 +23,58 @@ class AgeProof {
     return proven_at_ != kNever && (now - proven_at_) * (1 + drift_) <= age;
   }
   /// A question is on its way, or its answer is not applied yet.
-  [[nodiscard]] bool is_under_way() const { return asked_at_ != kNever; }
-  [[nodiscard]] MonotonicTime asked_at() const { return asked_at_; }
+  [[nodiscard]] bool is_under_way() const { return awaited_.is_open(); }
+  [[nodiscard]] MonotonicTime asked_at() const { return awaited_.asked_at; }
 
   /// Returns the number of a question that leaves now. It takes the place of an earlier one.
   std::uint64_t Ask(MonotonicTime now) {
-    asked_at_ = now;
-    stated_.reset();
-    return ++number_;
+    awaited_ = {++number_, now, std::nullopt};
+    return number_;
   }
   /// Everything up to `index` was committed when this question was answered.
   void OnAnswer(std::uint64_t number, LogIndex index) {
-    if (is_under_way() && number == number_) stated_ = index;
+    for (Question* question : {&awaited_, &late_}) {
+      if (question->is_open() && number == question->number) question->stated = index;
+    }
   }
   void OnRefused(std::uint64_t number) {
-    if (number == number_) GiveUp();
+    for (Question* question : {&awaited_, &late_}) {
+      if (number == question->number) *question = {};
+    }
   }
-  void GiveUp() {
-    asked_at_ = kNever;
-    stated_.reset();
+  /// Nobody waits for the question any more. On a long way all answers are late: so one at a time
+  /// stays open, for `late_max`, and serves the reads that come after its answer.
+  void GiveUp(Duration late_max) {
+    if (!late_.is_open() || awaited_.asked_at - late_.asked_at > late_max) late_ = awaited_;
+    awaited_ = {};
   }
   /// [age.applied-first]
   void OnApplied(LogIndex applied) {
-    if (!stated_ || applied < *stated_) return;
-    proven_at_ = asked_at_;
-    GiveUp();
+    for (Question* question : {&awaited_, &late_}) {
+      if (!question->stated || applied < *question->stated) continue;
+      proven_at_ = std::max(proven_at_, question->asked_at);
+      *question = {};
+    }
   }
   /// The data are others.
   void Forget() {
-    GiveUp();
+    awaited_ = late_ = {};
     proven_at_ = kNever;
   }
 
  private:
+  struct Question {
+    std::uint64_t number = 0;
+    MonotonicTime asked_at = kNever;
+    std::optional<LogIndex> stated;
+
+    [[nodiscard]] bool is_open() const { return asked_at != kNever; }
+  };
+
   const double drift_;
   std::uint64_t number_ = 0;
-  MonotonicTime asked_at_ = kNever;
-  std::optional<LogIndex> stated_;
+  Question awaited_;
+  Question late_;
   MonotonicTime proven_at_ = kNever;
 };
 

@@ -74,7 +74,9 @@ void Replica::OnReadIndexReply(NodeId from, const proto::ReadIndexReply& reply) 
 
 void Replica::FinishBoundedReads(MonotonicTime now) {
   age_.OnApplied(raft_.applied());
-  if (age_.is_under_way() && now - age_.asked_at() > kProofMax) age_.GiveUp();
+  if (age_.is_under_way() && now - age_.asked_at() > kProofMax) {
+    age_.GiveUp(options_.raft.election_timeout);
+  }
   if (!reads_.Has(ReadQueue::Wait::kAgeProof) || age_.is_under_way()) return;
   for (Request& read : reads_.Take(ReadQueue::Wait::kAgeProof)) {
     if (age_.IsWithin(MaxAgeOf(read.body), now)) {

@@ -59,7 +59,9 @@ void SnapshotReceiver::Receive(NodeId from, proto::SnapshotMessage message) {
       transfer_ != nullptr && services_.now() - transfer_->heard_at >= 2 * tuning_.retry_after;
   const bool begun_anew = message.begin().members().epoch() > epoch_;
   if (!silent && !begun_anew && Term(message.term()) < term_) return;
-  if (message.has_begin()) OnBegin(from, message);
+  // Of two beginnings of a shard, the one that has lost may have the higher term.
+  const bool has_lost = transfer_ != nullptr && message.begin().members().epoch() < epoch_;
+  if (message.has_begin() && (silent || !has_lost)) OnBegin(from, message);
   if (message.has_chunk()) OnChunk(std::move(message));
 }
 

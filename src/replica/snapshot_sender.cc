@@ -51,16 +51,20 @@ void SnapshotSender::OnExported(Result<std::shared_ptr<Snapshot>> exported) {
   std::uint64_t end = 0;
   for (const storage::SnapshotFile& file : snapshot_->files()) ends_.push_back(end += file.bytes);
   heard_at_ = services_.now();
-  SendBegin();
+  BeginAttempt();
 }
 
 void SnapshotSender::OnConnected() {
-  if (snapshot_ != nullptr) SendBegin();
+  if (snapshot_ != nullptr) BeginAttempt();
+}
+
+void SnapshotSender::BeginAttempt() {
+  ++attempt_;
+  asking_ = true;
+  SendBegin();
 }
 
 void SnapshotSender::SendBegin() {
-  ++attempt_;
-  asking_ = true;
   progress_at_ = services_.now();
   proto::SnapshotMessage message = NewMessage();
   proto::SnapshotBegin* begin = message.mutable_begin();
@@ -73,7 +77,7 @@ void SnapshotSender::SendBegin() {
     to->set_checksum(file.checksum);
   }
   begin->set_creates(route_.creates);
-  services_.send(std::move(message));  // If it is lost, the next attempt follows.
+  services_.send(std::move(message));  // If it is lost, it is sent again.
   services_.wake_at(progress_at_ + tuning_.retry_after);
 }
 
@@ -107,7 +111,10 @@ void SnapshotSender::Turn() {
   }
   // Waiting for the pace is no lack of progress; waiting for an answer is.
   const bool waits = asking_ || acked_ < sent_ || acked_ == total();
-  if (waits && now - progress_at_ >= tuning_.retry_after) SendBegin();
+  if (waits && now - progress_at_ >= tuning_.retry_after) {
+    // A question is repeated as the same attempt: its answer may only be slow.
+    asking_ ? SendBegin() : BeginAttempt();
+  }
   Pump();
 }
 

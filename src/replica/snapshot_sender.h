@@ -77,6 +77,7 @@ class SnapshotSender {
   void Begin();
   void OnExported(Result<std::shared_ptr<storage::Snapshot>> exported);
   void OnRead(std::uint32_t attempt, std::uint64_t at, Result<std::string> read);
+  void BeginAttempt();
   void SendBegin();
   bool SendChunk(std::uint64_t at, std::string data);
   void Pump();

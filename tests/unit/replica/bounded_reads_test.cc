@@ -119,6 +119,19 @@ TEST_F(BoundedReads, WhoCannotProveItSendsTheClientOn) {
   EXPECT_EQ(Read(100)->calls, 1);
 }
 
+// The run: the primary is 140 ms away. No read was ever answered by the follower beside the client.
+TEST_F(BoundedReads, ALateAnswerServesLaterReadsWithItsOwnAge) {
+  Read(1000);
+  const auto first = Question();
+  follower_.Pass(milliseconds(70));
+  const auto second = Read(1000);
+  follower_.Pass(milliseconds(70));
+  ExpectSentOn(*second);
+  Reply(first.value(), 1);
+  EXPECT_EQ(Read(1000)->response.got().entries_size(), 1);
+  EXPECT_EQ(Read(130)->calls, 0);
+}
+
 TEST(APrimary, SaysHowFarToReadOnlyUnderALease) {
   LoneReplica primary;
   primary.Lead();

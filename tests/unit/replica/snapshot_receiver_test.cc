@@ -121,6 +121,23 @@ TEST(SnapshotReceiver, ABeginOfAnOlderTermReplacesNothing) {
   EXPECT_EQ(primary.Answer().ack().offset(), 200U);
 }
 
+TEST(SnapshotReceiver, ABeginOfAnOlderEpochReplacesNothingWhateverItsTerm) {
+  SnapshotWorld world(1);
+  RudePrimary primary(&world);
+  proto::SnapshotMessage winner = primary.begin();
+  winner.mutable_begin()->mutable_members()->set_format(1);
+  winner.mutable_begin()->mutable_members()->set_epoch(2);
+  primary.Say(winner);
+  primary.Say(primary.Chunk(0, 0, 100));
+  (void)primary.Answer();
+  proto::SnapshotMessage loser = primary.begin();
+  loser.set_term(loser.term() + 1);
+  loser.set_transfer(1);
+  primary.Say(loser);
+  primary.Say(primary.Chunk(0, 100, 100));
+  EXPECT_EQ(primary.Answer().ack().offset(), 200U);
+}
+
 TEST(SnapshotReceiver, ABeginThatWasOvertakenIsNotAnswered) {
   SnapshotWorld world(1);
   RudePrimary primary(&world);

@@ -46,6 +46,17 @@ TEST(SnapshotSender, GoesOnFromWhereItIsAskedTo) {
   EXPECT_EQ(first.offset(), 100U);
 }
 
+TEST(SnapshotSender, TakesAnAnswerThatComesAfterItHasAskedAgain) {
+  SnapshotWorld world(1);
+  world.StartSender();
+  world.primary_pool.RunAll();
+  world.Pass(std::chrono::milliseconds(1200));
+  ASSERT_EQ(world.to_follower.size(), 2U);
+  world.sender->OnAck(Ack(world.to_follower[0], 0, 0));
+  world.primary_pool.RunAll();
+  EXPECT_GT(world.chunk_bytes_sent, 0U);
+}
+
 TEST(SnapshotSender, StaleAndSenselessAcknowledgementsHaveNoEffect) {
   SnapshotWorld world(1);
   world.StartSender();
