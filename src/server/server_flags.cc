@@ -149,7 +149,10 @@ DEFINE_uint32(log_mb, 512,
 DEFINE_uint64(snapshot_bytes_per_second, 32ULL << 20,
               "all snapshots that this node sends together, in bytes a second, at least 65536; 0: "
               "no limit");
-DEFINE_uint32(log_segment_mb, 64, "one file of the log, in MiB, 1 to 4096");
+DEFINE_uint32(
+    log_segment_mb, 64,
+    "one file of the log, in MiB, 1 to 4096. Above 64: at most half of the node's memory, "
+    "and a quarter of --disk_reserve_mb");
 
 namespace ringfort::server {
 namespace {
@@ -314,6 +317,17 @@ Status CheckRanges() {
   return Status::Ok();
 }
 
+// A start reads each segment into memory. And one that finds no room on the disk ends the node.
+Status CheckSegment(std::uint64_t memory_mb) {
+  constexpr std::uint64_t kAlwaysMb = 64;
+  const std::uint64_t most =
+      std::max(kAlwaysMb, std::min<std::uint64_t>(memory_mb / 2, FLAGS_disk_reserve_mb / 4));
+  if (FLAGS_log_segment_mb <= most) return Status::Ok();
+  return WrongFlag("--log_segment_mb=" + std::to_string(FLAGS_log_segment_mb) +
+                       " is more than half of the node's memory, or a quarter of --disk_reserve_mb",
+                   "give at most " + std::to_string(most) + ", or raise those");
+}
+
 Result<MemoryShares> ShareMemory() {
   const std::uint64_t usable = UsableMemory();
   const std::uint64_t own = usable / FLAGS_nodes_on_machine;
@@ -326,8 +340,9 @@ Result<MemoryShares> ShareMemory() {
                         : "--memory_mb=" + std::to_string(FLAGS_memory_mb) + " is more"),
         "give the node less, or more memory");
   }
-  return DivideMemory(given != 0 ? given : std::max(own / 5 * 3, kMemoryLeast),
-                      std::uint64_t{FLAGS_cache_mb} << 20,
+  const std::uint64_t total = given != 0 ? given : std::max(own / 5 * 3, kMemoryLeast);
+  if (Status status = CheckSegment(total >> 20); !status.ok()) return status;
+  return DivideMemory(total, std::uint64_t{FLAGS_cache_mb} << 20,
                       std::uint64_t{FLAGS_write_buffer_mb} << 20);
 }
 

@@ -22,11 +22,13 @@ void BatchBuilder::Add(const Record& record) {
 }
 
 LogTail::LogTail(std::shared_ptr<Directory> directory, SegmentPool& pool, SyncedNote note,
-                 const Incarnation& incarnation, std::uint64_t next_batch)
+                 const Incarnation& incarnation, std::uint64_t next_batch,
+                 std::function<void()> on_step)
     : directory_(std::move(directory)),
       pool_(pool),
       note_(std::move(note)),
       incarnation_(incarnation),
+      on_step_(std::move(on_step)),
       next_batch_(next_batch),
       synced_through_(next_batch - 1) {}
 
@@ -45,14 +47,29 @@ Status LogTail::MakeRoom(std::uint64_t body_bytes,
     if (fits && !has_old_format()) return Status::Ok();
     // So at most one segment, the last, is ever not synced.
     if (Status status = Sync(); !status.ok()) return status;
+    on_step_();
   }
-  return BeginSegment(kSegmentHeaderBytes + kBatchHeaderBytes + state_bytes() + body_bytes);
+  return BeginSegment(state_bytes(), body_bytes);
 }
 
-Status LogTail::BeginSegment(std::uint64_t bytes_min) {
-  constexpr std::uint64_t kGranule = 4096;
-  Result<File> file = pool_.Take((bytes_min + kGranule - 1) / kGranule * kGranule);
+Result<File> LogTail::TakeFile(std::uint64_t state_bytes, std::uint64_t body_bytes) {
+  const auto take = [&](std::uint64_t room) {
+    constexpr std::uint64_t kGranule = 4096;
+    const std::uint64_t bytes = kSegmentHeaderBytes + kBatchHeaderBytes + state_bytes + room;
+    return pool_.Take((bytes + kGranule - 1) / kGranule * kGranule);
+  };
+  // The states of thousands of replicas may fill a small segment: each batch would begin another.
+  if (state_bytes / 2 > body_bytes) {
+    if (Result<File> file = take(state_bytes / 2); file.status().code() != Code::kDiskFull)
+      return file;
+  }
+  return take(body_bytes);
+}
+
+Status LogTail::BeginSegment(std::uint64_t state_bytes, std::uint64_t body_bytes) {
+  Result<File> file = TakeFile(state_bytes, body_bytes);
   if (!file.ok()) return file.status();
+  on_step_();
   const Result<std::uint64_t> size = file->size_bytes();
   if (!size.ok()) return size.status();
   SegmentHeader header;
@@ -68,10 +85,12 @@ Status LogTail::BeginSegment(std::uint64_t bytes_min) {
   // The header lasts before the file gets its name, so a file of that name has a good header.
   if (Status status = file->WriteAt(0, EncodeSegmentHeader(header)); !status.ok()) return status;
   if (Status status = file->Sync(); !status.ok()) return status;
+  on_step_();
   const std::string spare = std::filesystem::path(file->path()).filename().string();
   const std::string name = SegmentName(header.sequence);
   if (Status status = directory_->Rename(spare, name); !status.ok()) return status;
   if (Status status = directory_->Sync(); !status.ok()) return status;
+  on_step_();
   file->set_path(directory_->PathOf(name));
   segment_ = std::make_shared<Segment>(std::move(*file), header);
   position_ = kSegmentHeaderBytes;

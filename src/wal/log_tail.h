@@ -50,8 +50,9 @@ class BatchBuilder {
 /// One thread. After an error nothing more may be written: what the disk holds is unknown.
 class LogTail {
  public:
+  /// `on_step`: the disk has done one of the several things that a new segment needs.
   LogTail(std::shared_ptr<Directory> directory, SegmentPool& pool, SyncedNote note,
-          const Incarnation& incarnation, std::uint64_t next_batch);
+          const Incarnation& incarnation, std::uint64_t next_batch, std::function<void()> on_step);
 
   /// The format of the segments that begin from now on; an older one changes nothing. The current
   /// segment is left where it has an older format: MakeRoom begins another.
@@ -81,12 +82,14 @@ class LogTail {
   [[nodiscard]] bool all_synced() const { return synced_through_ + 1 == next_batch_; }
 
  private:
-  Status BeginSegment(std::uint64_t bytes_min);
+  Result<File> TakeFile(std::uint64_t state_bytes, std::uint64_t body_bytes);
+  Status BeginSegment(std::uint64_t state_bytes, std::uint64_t body_bytes);
 
   const std::shared_ptr<Directory> directory_;
   SegmentPool& pool_;
   SyncedNote note_;
   const Incarnation incarnation_;
+  const std::function<void()> on_step_;
 
   std::uint32_t format_ = kFormatVersionMin;
   std::shared_ptr<Segment> segment_;

@@ -185,10 +185,11 @@ Result<File> SegmentPool::Fill(const std::string& spare, std::uint64_t bytes,
   Result<File> file = File::Create(directory_->PathOf(filling), disk_);
   if (!file.ok()) return file.status();
   const std::string zeros(std::min(kFillChunkBytes, bytes), '\0');
+  bool is_awaited = false;  // Then the log syncs nothing, and each sync here keeps it waiting.
   for (std::uint64_t offset = 0; offset < bytes; offset += zeros.size()) {
     const std::uint64_t count = std::min<std::uint64_t>(zeros.size(), bytes - offset);
     Status status = file->WriteAt(offset, std::string_view(zeros).substr(0, count));
-    if (status.ok()) status = file->Sync();
+    if (status.ok() && (!is_awaited || offset + count == bytes)) status = file->Sync();
     if (!status.ok()) {
       // Gives the space back; the write's own error is the one that counts.
       directory_->Remove(filling).IgnoreError();
@@ -196,6 +197,7 @@ Result<File> SegmentPool::Fill(const std::string& spare, std::uint64_t bytes,
     }
     const std::lock_guard lock(mutex_);
     if (stopping_) return Status(Code::kCancelled, "the log is being closed");
+    is_awaited = wanted_bytes_ != 0;
   }
   if (Status status = directory_->Rename(filling, spare); !status.ok()) {
     directory_->Remove(filling).IgnoreError();  // Else the next try would find no room.

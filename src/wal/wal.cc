@@ -89,7 +89,11 @@ Wal::Wal(const Options& options, std::shared_ptr<Directory> directory, Recovered
       batches_at_open_(log.next_batch - 1),
       pool_(directory_, *options.disk, options.segment_bytes, std::move(log.spares)),
       was_torn_(log.torn),
-      tail_(directory_, pool_, std::move(log.note), options.incarnation, log.next_batch),
+      tail_(directory_, pool_, std::move(log.note), options.incarnation, log.next_batch,
+            // Three slow syncs in a row are no stall.
+            [this] {
+              if (in_flight_since_ != 0) in_flight_since_ = BoottimeNanos();
+            }),
       state_(std::move(log.state)),
       segments_(std::move(log.segments)) {
   if (!segments_.empty()) tail_.Resume(segments_.rbegin()->second, log.end_offset);

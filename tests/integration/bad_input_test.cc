@@ -99,6 +99,10 @@ TEST_F(BadInput, FlagsThatDoNotGoTogether) {
     return words;
   };
   ExpectRefused(with({"--log_segment_mb=64", "--log_mb=128"}), 2, "--log_mb=128: out of range");
+  ExpectRefused(with({"--log_segment_mb=512", "--log_mb=2048", "--memory_mb=2048"}), 2,
+                "give at most 256");
+  ExpectRefused(with({"--log_segment_mb=128", "--log_mb=512", "--memory_mb=200"}), 2,
+                "give at most 100");
   ExpectRefused(with({"--lease_ms=300", "--election_timeout_ms=600"}), 2, "--election_timeout_ms");
   ExpectRefused(with({"--heartbeat_ms=100"}), 2, "--heartbeat_ms=100: out of range");
   ExpectRefused(with({"--memory_mb=256", "--cache_mb=200", "--write_buffer_mb=50"}), 2,

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <future>
 #include <iterator>
+#include <thread>
 #include <utility>
 
 #include "base/check.h"
@@ -71,6 +72,7 @@ ssize_t FaultyDisk::Pwrite(int fd, const char* bytes, std::size_t count, off_t o
 
 int FaultyDisk::Fdatasync(int /*fd*/) {
   ++syncs;
+  std::this_thread::sleep_for(sync_time.load());
   {
     std::unique_lock lock(mutex_);
     if (stalling_) {
@@ -88,6 +90,7 @@ int FaultyDisk::Fdatasync(int /*fd*/) {
 }
 
 int FaultyDisk::Fsync(int /*fd*/) {
+  std::this_thread::sleep_for(sync_time.load());
   if (!fails_directory_syncs) return 0;
   ++failed_directory_syncs;
   failed_directory_syncs.notify_all();

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <filesystem>
@@ -63,6 +64,8 @@ class FaultyDisk : public UnsyncedDisk {
   /// Only writes of at least so many bytes fail.
   std::atomic<std::size_t> failing_write_bytes_min{0};
   std::atomic<int> syncs{0};
+  /// Of files and directories.
+  std::atomic<std::chrono::milliseconds> sync_time{std::chrono::milliseconds(0)};
   /// Writes that have failed. Waiters are notified.
   std::atomic<int> failed_writes{0};
   std::atomic<bool> fails_directory_syncs{false};

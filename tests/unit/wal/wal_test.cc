@@ -67,6 +67,20 @@ TEST_F(WalTest, WhateverABatchHoldsFitsIntoItsSegment) {
   }
 }
 
+TEST_F(WalTest, ASegmentHasRoomBehindTheStatesOfManyShards) {
+  Open();
+  std::vector<storage::LogUpdate> updates;
+  for (std::uint32_t shard = 1; shard <= 1000; ++shard) {
+    updates.push_back(OneEntry(ShardId(shard), 1, 1, 1));
+  }
+  ASSERT_TRUE(AppendAndWait(*wal_, std::move(updates)).ok());
+  for (std::uint64_t index = 2; index <= 100; ++index) {
+    ASSERT_TRUE(Append(index, 3000, ShardId(1)).ok());
+  }
+  wal_.reset();
+  EXPECT_LE(*ParseSegmentName(LastSegment(LoadImage(dir_))), 12U);
+}
+
 // A node that stopped met replicas that were held by what the log had yet to clean up.
 TEST_F(WalTest, WhatACallbackHoldsIsLetGoBeforeTheNextIsCalled) {
   Open();
@@ -222,6 +236,31 @@ TEST_F(WalTest, TheNextSegmentNeedsNoDescriptor) {
   }
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
   EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
+// The run: each sync takes 250 ms. At each new segment the node gave up all its roles.
+TEST_F(WalTest, TheSyncsOfANewSegmentAreNoStall) {
+  using std::chrono::milliseconds;
+  Open();
+  ASSERT_TRUE(Append(1, 40'000).ok());
+  disk_.sync_time = milliseconds(400);
+  auto appended = std::async(std::launch::async, [this] { return Append(2, 40'000); });
+  Duration longest{0};
+  while (appended.wait_for(milliseconds(5)) == std::future_status::timeout) {
+    longest = std::max(longest, wal_->stalled_for());
+  }
+  disk_.sync_time = milliseconds(0);
+  EXPECT_TRUE(appended.get().ok());
+  EXPECT_GT(longest, milliseconds(200));
+  EXPECT_LT(longest, milliseconds(1000));
+}
+
+TEST_F(WalTest, AFileThatTheLogWaitsForIsNotSyncedPieceByPiece) {
+  Open();
+  ASSERT_TRUE(Append(1).ok());
+  const int before = disk_.syncs;
+  ASSERT_TRUE(Append(2, 12 << 20).ok());
+  EXPECT_LE(disk_.syncs - before, 8);
 }
 
 TEST_F(WalTest, AStalledSyncShowsForLiveness) {
