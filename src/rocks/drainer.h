@@ -3,8 +3,10 @@
 #pragma once
 
 #include <condition_variable>
+#include <cstdint>
 #include <deque>
 #include <mutex>
+#include <set>
 #include <thread>
 
 namespace ringfort::rocks {
@@ -13,11 +15,13 @@ namespace ringfort::rocks {
 /// on its pace: a member that cannot wait writes the rest itself. Thread-safe.
 class Drainer {
  public:
+  /// When a member has work again.
+  enum class Next : std::uint8_t { kNothing, kAtOnce, kLater };
+
   class Member {
    public:
-    /// Does a tenth of a millisecond of work, and never waits for the disk. False: there is no
-    /// more, or none that can be done now.
-    virtual bool DrainPiece() = 0;
+    /// Does a tenth of a millisecond of work, and never waits for the disk.
+    virtual Next DrainPiece() = 0;
 
    protected:
     ~Member() = default;
@@ -35,7 +39,9 @@ class Drainer {
   std::mutex mutex_;
   std::condition_variable_any changed_;
   std::deque<Member*> queue_;  // Guarded by mutex_.
-  Member* served_ = nullptr;   // Guarded by mutex_.
+  /// They are served after a pause, once the queue is empty.
+  std::set<Member*> later_;   // Guarded by mutex_.
+  Member* served_ = nullptr;  // Guarded by mutex_.
   std::jthread thread_;
 };
 

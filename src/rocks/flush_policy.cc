@@ -12,33 +12,36 @@ constexpr std::uint64_t kMemberBytesMax = std::uint64_t{32} << 20;
 // RocksDB takes so many in a few milliseconds, for which a scan or a large write of the shard
 // waits.
 constexpr std::uint64_t kRecentBytesMax = std::uint64_t{512} << 10;
+// The first block of RocksDB's arena.
+constexpr std::uint64_t kEmptyMemtableBytes = 2048;
 
 }  // namespace
 
 void FlushPolicy::Add(Member* member) {
   const std::lock_guard lock(mutex_);
   members_.insert(member);
-  ShareRecentBytes();
+  OnMembersChanged();
 }
 
 void FlushPolicy::Remove(Member* member) {
   const std::lock_guard lock(mutex_);
   members_.erase(member);
   unflushed_bytes_ -= member->unflushed_bytes();
-  ShareRecentBytes();
+  OnMembersChanged();
 }
 
-void FlushPolicy::ShareRecentBytes() {
+void FlushPolicy::OnMembersChanged() {
   recent_bytes_max_ = std::min(kRecentBytesMax, bytes_max_ / 4 / (members_.size() + 1));
+  empty_bytes_ = members_.size() * kEmptyMemtableBytes;
 }
 
 // What is being flushed already counts until it is done: only the rest can be made less by another
 // flush. Overwritten keys may take no memory, but a start replays them all the same.
 bool FlushPolicy::IsOverBudget() const {
   const std::uint64_t growing =
-      std::max<std::uint64_t>(memory_->mutable_memtable_memory_usage(), unflushed_bytes_);
+      std::max<std::uint64_t>(Freeable(memory_->mutable_memtable_memory_usage()), unflushed_bytes_);
   return growing >= bytes_max_ / 8 * 7 ||
-         (growing >= bytes_max_ / 2 && memory_->memory_usage() >= bytes_max_);
+         (growing >= bytes_max_ / 2 && Freeable(memory_->memory_usage()) >= bytes_max_);
 }
 
 bool FlushPolicy::IsDue(const Member* member) {

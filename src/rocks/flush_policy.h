@@ -2,6 +2,7 @@
 // (rocks_options.cc), since the last batch before a flush is the store's [log.last-batch].
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -43,17 +44,24 @@ class FlushPolicy {
   /// too much, another may be, which is flushed here.
   [[nodiscard]] bool IsDue(const Member* member);
   /// Flushes do not keep up: what is applied must wait for them.
-  [[nodiscard]] bool IsExhausted() const { return memory_->memory_usage() >= 2 * bytes_max_; }
+  [[nodiscard]] bool IsExhausted() const {
+    return Freeable(memory_->memory_usage()) >= 2 * bytes_max_;
+  }
 
  private:
   [[nodiscard]] bool IsOverBudget() const;
+  /// Without what memtables take when they are empty: no flush frees that.
+  [[nodiscard]] std::uint64_t Freeable(std::uint64_t bytes) const {
+    return bytes - std::min(bytes, empty_bytes_.load());
+  }
   /// With mutex_.
-  void ShareRecentBytes();
+  void OnMembersChanged();
 
   const std::shared_ptr<const rocksdb::WriteBufferManager> memory_;
   const std::uint64_t bytes_max_;
   std::atomic<std::uint64_t> unflushed_bytes_{0};
   std::atomic<std::uint64_t> recent_bytes_max_{0};
+  std::atomic<std::uint64_t> empty_bytes_{0};
   std::mutex mutex_;
   std::set<Member*> members_;  // Guarded by mutex_.
 };

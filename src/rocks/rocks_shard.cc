@@ -43,6 +43,9 @@ constexpr std::int64_t kRangeBytes = std::int64_t{64} << 10;
 /// A scan passes over so many entries of a memtable in a few milliseconds. RocksDB has no bound for
 /// that where a range of the same memtable hides them; a flush drops them.
 constexpr std::uint64_t kHiddenMax = 16'384;
+/// Pairs of deleted ranges in a memtable that overlap. Sorting takes a millisecond with so many,
+/// and 20 to 40 with all that kRangeBytes allows.
+constexpr std::uint64_t kOverlapsMax = 4096;
 
 Status Busy() {
   return {Code::kOverloaded, "a flush or a scan is about to begin (try again soon)"};
@@ -132,6 +135,8 @@ bool RocksShard::DeleteFew(const Mutation& range, rocksdb::WriteBatch* batch) co
   for (const storage::RangeEntry& entry : page->entries) {
     RF_CHECK(batch->Delete(place_.family, entry.key).ok());
   }
+  unflushed_entries_ += page->entries.size();
+  passed_by_deletes_ += page->passed_over;
   return true;
 }
 
@@ -184,9 +189,11 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
   }
   writing.SetDone();
   if (batch.HasDeleteRange()) {  // With applying_: ranges are never among the recent writes.
-    const std::int64_t ranges = std::ranges::count_if(mutations, IsRange);
-    unflushed_range_deletes_ += static_cast<std::uint64_t>(ranges);
-    CountUnflushed(kRangeBytes * ranges);
+    for (const Mutation& range : mutations) {
+      if (!IsRange(range)) continue;
+      unflushed_ranges_.Add(range.key, range.value);
+      CountUnflushed(kRangeBytes);
+    }
   }
   return {};
 }
@@ -224,18 +231,20 @@ Result<bool> RocksShard::WriteSealedPiece(bool may_wait) const {
   return false;
 }
 
-// An error is the store's by now, or passes: whoever needs the list drained tries again.
-bool RocksShard::DrainPiece() {
-  std::unique_lock draining(draining_, std::try_to_lock);
-  if (!draining) return false;
-  const Result<bool> more = WriteSealedPiece(/*may_wait=*/false);
-  if (!more.ok() || *more) return more.ok();
-  draining.unlock();
-  if (!flush_wanted_) return false;
-  // No further Apply may come to begin it.
-  const std::unique_lock lock(applying_, std::try_to_lock);
-  if (lock && flush_wanted_) BeginFlush(/*may_wait=*/false).IgnoreError();
-  return false;
+// An error is the store's by now, or passes: whoever needs the list drained tries again. But no
+// further Apply may come to begin a flush that is wanted.
+Drainer::Next RocksShard::DrainPiece() {
+  if (std::unique_lock draining(draining_, std::try_to_lock); draining) {
+    const Result<bool> more = WriteSealedPiece(/*may_wait=*/false);
+    if (more.ok() && *more) return Drainer::Next::kAtOnce;
+    draining.unlock();
+    if (more.ok() && flush_wanted_) {
+      const std::unique_lock lock(applying_, std::try_to_lock);
+      if (lock && flush_wanted_) BeginFlush(/*may_wait=*/false).IgnoreError();
+    }
+  }
+  return flush_wanted_ && place_.errors->health().ok() ? Drainer::Next::kLater
+                                                       : Drainer::Next::kNothing;
 }
 
 Status RocksShard::Drain(bool may_wait) const {
@@ -275,17 +284,21 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
     if (!may_wait && RecentRows() > kDrainOnLoopMax) return Unsorted();
     if (Status drained = Drain(may_wait); !drained.ok()) return drained;
   }
-  const std::uint64_t ranges_before = unflushed_range_deletes_;
   if (are_small) {
     const std::lock_guard lock(mutex_);
     recent_.Add(mutations);
   } else if (Status written = Write(mutations, may_wait); !written.ok()) {
     return written;
   }
-  unflushed_mutations_ += mutations.size();
-  if (unflushed_range_deletes_ > ranges_before && unflushed_mutations_ > kHiddenMax) {
-    hides_many_ = true;
-    flush_wanted_ = true;
+  unflushed_entries_ += mutations.size();
+  if (unflushed_ranges_.size() > 0 && std::ranges::any_of(mutations, IsRange)) {
+    if (unflushed_entries_ > kHiddenMax) {
+      hides_many_ = true;
+      flush_wanted_ = true;
+    } else if ((unflushed_ranges_.overlaps() > kOverlapsMax || passed_by_deletes_ > kHiddenMax) &&
+               HasRoomForEarlyFlush()) {
+      flush_wanted_ = true;
+    }
   }
   std::size_t applied_bytes = 0;
   for (const Mutation& one : mutations) {

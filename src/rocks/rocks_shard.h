@@ -16,6 +16,7 @@
 #include "ringfort/status.h"
 #include "rocks/background_errors.h"
 #include "rocks/damage_marks.h"
+#include "rocks/deleted_ranges.h"
 #include "rocks/drainer.h"
 #include "rocks/flush_policy.h"
 #include "rocks/patient_writes.h"
@@ -115,7 +116,7 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
   void TryFlush() override;
   // Drainer::Member
-  bool DrainPiece() override;
+  Drainer::Next DrainPiece() override;
 
   /// Holds nothing where it would have to wait and may not.
   static std::unique_lock<std::mutex> Lock(std::mutex* mutex, bool may_wait);
@@ -173,17 +174,22 @@ class RocksShard final : public storage::ShardData,
   void AwaitFlushesWhileThereIsRoom() const;
   /// Of one that RocksDB makes for an export, behind one of ours.
   [[nodiscard]] bool FlushWouldWaitForCompaction() const;
+  /// One that only makes reads faster must not bring RocksDB near to slowing writes down.
+  [[nodiscard]] bool HasRoomForEarlyFlush() const;
+  [[nodiscard]] std::uint64_t Level0Tables() const;
 
   const ShardPlace place_;
   mutable RowCache rows_;
   mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
   /// Held while something is applied, or written that is not sealed. Locked before the others.
   mutable std::mutex applying_;
-  storage::Applied written_;                           // Guarded by applying_.
-  std::uint64_t unflushed_deletes_ = 0;                // Guarded by applying_.
-  mutable std::uint64_t unflushed_range_deletes_ = 0;  // Guarded by applying_.
-  std::uint64_t unflushed_mutations_ = 0;              // Guarded by applying_.
-  mutable bool hides_many_ = false;                    // Guarded by state_mutex_.
+  storage::Applied written_;                     // Guarded by applying_.
+  std::uint64_t unflushed_deletes_ = 0;          // Guarded by applying_.
+  mutable DeletedRanges unflushed_ranges_;       // Guarded by applying_.
+  mutable std::uint64_t unflushed_entries_ = 0;  // Guarded by applying_.
+  /// Dead entries that deletes of ranges have come past since the last flush.
+  mutable std::uint64_t passed_by_deletes_ = 0;  // Guarded by applying_.
+  mutable bool hides_many_ = false;              // Guarded by state_mutex_.
   std::atomic<ShardTime> next_end_{ShardTime()};
   /// A flush waits for the lists: no further one is left to the drainer, or it would wait for ever.
   std::atomic<bool> flush_wanted_{false};  // Changed with applying_.

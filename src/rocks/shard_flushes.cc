@@ -17,7 +17,7 @@ using storage::Applied;
 using storage::Mutation;
 
 /// Two flushes less than where RocksDB slows writes down (level0_slowdown_writes_trigger).
-constexpr unsigned long kLevel0TablesMax = 18;
+constexpr std::uint64_t kLevel0TablesMax = 18;
 constexpr std::chrono::milliseconds kCompactionLookPause{50};
 constexpr std::chrono::microseconds kFlushLookPauseMin{100};
 constexpr std::chrono::microseconds kFlushLookPauseMax{2000};
@@ -104,8 +104,9 @@ Status RocksShard::BeginFlush(bool may_wait) {
   }
   CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
   unflushed_deletes_ = 0;
-  unflushed_range_deletes_ = 0;
-  unflushed_mutations_ = 0;
+  unflushed_ranges_ = {};
+  unflushed_entries_ = 0;
+  passed_by_deletes_ = 0;
   flush_wanted_ = false;
   return {};
 }
@@ -189,12 +190,20 @@ Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush() {
 }
 
 bool RocksShard::FlushWouldWaitForCompaction() const {
+  // Damaged data are not compacted, and nothing waits for it.
+  return Level0Tables() >= kLevel0TablesMax &&
+         !place_.db->GetOptions(place_.family).disable_auto_compactions;
+}
+
+bool RocksShard::HasRoomForEarlyFlush() const {
+  return !IsFlushing() && Level0Tables() < kLevel0TablesMax / 2;
+}
+
+std::uint64_t RocksShard::Level0Tables() const {
   std::string tables;
   place_.db->GetProperty(place_.family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0",
                          &tables);
-  // Damaged data are not compacted, and nothing waits for it.
-  return std::strtoul(tables.c_str(), nullptr, 10) >= kLevel0TablesMax &&
-         !place_.db->GetOptions(place_.family).disable_auto_compactions;
+  return std::strtoull(tables.c_str(), nullptr, 10);
 }
 
 }  // namespace ringfort::rocks

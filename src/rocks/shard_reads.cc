@@ -240,7 +240,7 @@ std::uint64_t RocksShard::size_bytes() const {
 
 RocksShard::Unflushed RocksShard::unflushed() const {
   const std::lock_guard lock(applying_);
-  return {unflushed_bytes_, unflushed_deletes_, unflushed_range_deletes_, IsFlushing()};
+  return {unflushed_bytes_, unflushed_deletes_, unflushed_ranges_.size(), IsFlushing()};
 }
 
 ShardTime RocksShard::time() const {

@@ -15,17 +15,19 @@ using namespace std::chrono_literals;
 /// Each of its pieces lasts until the test ends it.
 class Stepped final : public Drainer::Member {
  public:
-  explicit Stepped(int pieces) : left_(pieces) {}
+  explicit Stepped(int pieces, Drainer::Next between = Drainer::Next::kAtOnce)
+      : between_(between), left_(pieces) {}
 
-  bool DrainPiece() override {
+  Drainer::Next DrainPiece() override {
     begun_.release();
     ended_.acquire();
-    return --left_ > 0;
+    return --left_ > 0 ? between_ : Drainer::Next::kNothing;
   }
   bool Begins(std::chrono::milliseconds within = 10s) { return begun_.try_acquire_for(within); }
   void End() { ended_.release(); }
 
  private:
+  const Drainer::Next between_;
   std::atomic<int> left_;
   std::counting_semaphore<> begun_{0};
   std::counting_semaphore<> ended_{0};
@@ -57,6 +59,26 @@ TEST(DrainerTest, ServesAgainWhoWasWokenDuringItsLastPiece) {
   member.End();
   EXPECT_TRUE(member.Begins());
   member.End();
+}
+
+TEST(DrainerTest, WhoCannotGoOnIsServedLaterUntilItIsRemoved) {
+  Stepped hindered(9, Drainer::Next::kLater);
+  Stepped other(1);
+  Drainer drainer;
+  drainer.Wake(&hindered);
+  EXPECT_TRUE(hindered.Begins());
+  drainer.Wake(&other);
+  hindered.End();
+  EXPECT_TRUE(other.Begins());
+  other.End();
+  EXPECT_TRUE(hindered.Begins());
+  const auto removed = std::async(std::launch::async, [&] { drainer.Remove(&hindered); });
+  EXPECT_EQ(removed.wait_for(50ms), std::future_status::timeout);
+  for (int piece = 2; piece <= 9; ++piece) hindered.End();
+  removed.wait();
+  while (hindered.Begins(0ms)) {
+  }
+  EXPECT_FALSE(hindered.Begins(150ms));
 }
 
 TEST(DrainerTest, RemoveWaitsOnlyForTheMembersOwnPiece) {

@@ -17,6 +17,7 @@
 #include <sys/resource.h>
 
 #include "base/check.h"
+#include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -347,11 +348,31 @@ TEST(RocksStore, MemoryForWritesIsBounded) {
   for (const auto& data : shards) EXPECT_GE(data->flushed_applied().value(), At(50));
 }
 
-/// Of so many keys between "k" and "l".
+TEST(RocksStore, EmptyMemtablesDoNotFillTheMemoryForWrites) {
+  const ScratchDir scratch;
+  Options options = scratch.options();
+  options.write_buffer_bytes = 64 << 10;
+  const auto store = Open(options);
+  std::vector<ShardStore::Name> names;
+  for (std::uint32_t shard = 0; shard < 80; ++shard)
+    names.push_back({ShardId(shard), Generation(1)});
+  ASSERT_TRUE(store->Create(names).ok());
+  std::vector<std::shared_ptr<ShardData>> shards;
+  for (const ShardStore::Name& name : names) shards.push_back(store->Open(name).value());
+  const Status applied = shards[0]->Apply({{.key = "k", .value = "v"}}, At(1), /*may_wait=*/false);
+  EXPECT_TRUE(applied.ok()) << applied.ToString();
+}
+
+/// Between "k" and "l".
+std::string KeyOf(int number) {
+  return "k" + std::to_string(1'000'000 + number);
+}
+
+/// Of so many such keys.
 std::vector<Mutation> PutsOf(int first, int count) {
   std::vector<Mutation> puts;
   for (int i = first; i < first + count; ++i) {
-    puts.push_back({Mutation::Kind::kPut, "k" + std::to_string(1'000'000 + i), {}});
+    puts.push_back({Mutation::Kind::kPut, KeyOf(i), {}});
   }
   return puts;
 }
@@ -371,7 +392,16 @@ class EmptiedAsARange : public testing::Test {
   void FillAndEmpty(int entries) {
     ASSERT_TRUE(data_->Apply(PutsOf(next_, entries), At(++index_), true).ok());
     next_ += entries;
-    ASSERT_TRUE(data_->Apply({{Mutation::Kind::kDeleteRange, "k", "l"}}, At(++index_), true).ok());
+    Delete("k", "l");
+  }
+  void Delete(const std::string& begin, const std::string& end) {
+    ASSERT_TRUE(
+        data_->Apply({{Mutation::Kind::kDeleteRange, begin, end}}, At(++index_), true).ok());
+  }
+  /// Whether a flush comes by itself that has something after that index.
+  bool IsFlushedBeyond(std::uint64_t index) const {
+    return Await([&] { return data_->flushed_applied().value() > At(index); },
+                 std::chrono::seconds(20));
   }
   Result<storage::RangePage> Scan() const {
     return data_->Range({.begin = "k", .end = "l"}, ReadDepth::kMemory);
@@ -400,9 +430,39 @@ TEST_F(EmptiedAsARange, ManyEntriesAreFlushedAwayAndNeverWalkedInMemory) {
 
 TEST_F(EmptiedAsARange, AgainAndAgainMakesNoStormOfFlushes) {
   const int at_start = flushes_;
-  for (int round = 0; round < 200; ++round) FillAndEmpty(100);
+  for (int round = 0; round < 200; ++round) {
+    ASSERT_TRUE(data_->Apply(PutsOf(100 * round, 100), At(++index_), true).ok());
+    Delete(KeyOf(100 * round), KeyOf(100 * round + 100));
+  }
   ASSERT_TRUE(data_->Flush().ok());
   EXPECT_EQ(flushes_ - at_start, 2) << "after 16,384 writes, and at the end";
+}
+
+// The run: a queue is trimmed from its start. After 500 times, each time cost the next read 17 ms.
+TEST_F(EmptiedAsARange, RangesThatOverlapAreFlushedSooner) {
+  const int at_start = flushes_;
+  for (int round = 0; round < 150; ++round) FillAndEmpty(70);
+  EXPECT_TRUE(IsFlushedBeyond(0));
+  EXPECT_EQ(flushes_ - at_start, 1);
+}
+
+TEST_F(EmptiedAsARange, TombstonesOfSmallRangesCountAsHidden) {
+  ASSERT_TRUE(data_->Apply(PutsOf(0, 20'000), At(++index_), true).ok());
+  ASSERT_TRUE(data_->Flush().ok());
+  for (int first = 0; first < 19'000; first += 50) {
+    ASSERT_TRUE(
+        data_->Range({.begin = KeyOf(first), .end = KeyOf(first + 60)}, ReadDepth::kDisk).ok());
+    Delete(KeyOf(first), KeyOf(first + 50));
+  }
+  Delete("k", "l");
+  EXPECT_TRUE(IsFlushedBeyond(1));
+}
+
+TEST_F(EmptiedAsARange, ADeleteThatIsRepeatedDoesNotWalkThemForEver) {
+  FillAndEmpty(10'000);
+  Delete("k", "l");
+  Delete("k", "l");
+  EXPECT_TRUE(IsFlushedBeyond(0));
 }
 
 TEST_F(EmptiedAsARange, FewerCountAsPassedOver) {
