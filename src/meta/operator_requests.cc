@@ -168,8 +168,9 @@ void MetaPrimary::RunFinalize(const std::string& who, const proto::FinalizeUpgra
   FillFeatures(change->next, reports_, reply.mutable_finalized());
   if (asked.dry_run()) return answer(std::move(reply));
   Make(who, std::move(change->next), {change->event},
-       [answer, reply = std::move(reply)](const Status& status) {
+       [this, answer, reply = std::move(reply)](const Status& status) {
          if (!status.ok()) return answer(status);
+         SendHeartbeats();  // The operator's next command may need the level.
          answer(reply);
        });
 }

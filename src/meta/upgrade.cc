@@ -26,7 +26,9 @@ std::string WaitsFor(const State& state, const Reports& reports, FeatureLevel le
     // a level that knows of that. Should it come back as it was, its peers refuse it.
     if (node.state == ring::NodeState::kRemoved || node.lost) continue;
     const LastNodeReport* news = reports.Of(node.id);
-    if (news == nullptr) {
+    // What a directory said that has been replaced is no word of the new one.
+    if (news == nullptr ||
+        (!node.incarnation.empty() && news->identity.incarnation != node.incarnation)) {
       unheard.push_back(Name(node.id));
     } else if (news->knows < level) {
       old.push_back(Name(node.id) + " runs release " + news->release);

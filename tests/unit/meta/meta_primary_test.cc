@@ -56,6 +56,8 @@ class MetaPrimaryTest : public testing::Test {
             .send =
                 [this](NodeId /*to*/, const proto::PeerMessage& message) {
                   if (message.shard_order().transfer_to() != 0) ++transfers_;
+                  if (message.has_meta_heartbeat())
+                    told_ = MapVersion(message.meta_heartbeat().map_version());
                 },
             .identify =
                 [this](const std::string& address,
@@ -224,6 +226,8 @@ class MetaPrimaryTest : public testing::Test {
   std::map<std::string, std::pair<std::string, std::uint64_t>> entries_;
   std::uint64_t index_ = 0;
   int transfers_ = 0;
+  /// By the last heartbeat.
+  MapVersion told_;
   bool takes_ = true;
   bool is_full_ = false;
   std::vector<Asked> asked_;
@@ -252,6 +256,7 @@ TEST_F(MetaPrimaryTest, AFinalizeThatComesTwiceRaisesOneLevel) {
     return Stored()->map.feature_level;
   };
   EXPECT_EQ(finalize(1), FeatureLevel(1));
+  EXPECT_EQ(told_, Stored()->map.version) << "the nodes hear of it at once";
   EXPECT_EQ(finalize(1), FeatureLevel(1));
   EXPECT_EQ(finalize(0), FeatureLevel(2)) << "as an older client asks";
 }

@@ -70,6 +70,13 @@ TEST_F(UpgradeTest, WaitsForEveryNode) {
   EXPECT_THAT(raised->event, HasSubstr("feature level is 1"));
 }
 
+TEST_F(UpgradeTest, TheReportOfAReplacedDirectoryDoesNotCount) {
+  for (std::uint32_t node : {1, 2, 3}) Report(node, 1);
+  state_.map.nodes[1].incarnation = node::Peer(2).incarnation;
+  state_.map.nodes[2].incarnation = node::Peer(3, 1, /*directory=*/8).incarnation;
+  EXPECT_THAT(WaitsFor(), HasSubstr("not heard of yet: node 3 ("));
+}
+
 // A node that went back to the release before is one that does not know it.
 TEST_F(UpgradeTest, TheNewestReportCounts) {
   for (std::uint32_t node : {1, 2, 3}) Report(node, 1);
