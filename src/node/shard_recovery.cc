@@ -56,6 +56,8 @@ struct ShardRecovery::Beginning {
   storage::ShardStore::Name from;
   /// Null: the copy is void, and no replica runs on it.
   std::shared_ptr<replica::Replica> replica;
+  /// The replica's `from`, held open: it may install a snapshot meanwhile, and have these dropped.
+  std::shared_ptr<storage::ShardData> data;
   proto::ShardRecovery report;
   Reply reply;
 };
@@ -281,6 +283,7 @@ void ShardRecovery::Start(const BeginningPtr& beginning) {
     if (replica != nullptr && IsAsJudged(*replica, beginning->copy, loop.Now())) {
       beginning->replica = replica->shared_from_this();
       beginning->from = {beginning->shard, replica->generation()};
+      beginning->data = replica->data();
     }
     OnControl([this, beginning] {
       if (beginning->replica == nullptr) return GiveUp(beginning, Changed());
@@ -341,9 +344,7 @@ void ShardRecovery::SwitchOver(const BeginningPtr& beginning, int attempts_left)
 void ShardRecovery::KeepOld(const BeginningPtr& beginning) {
   if (stopped_) return;
   replicas_->loops().CellOf(beginning->shard).PublishReplica(ReplicaId());
-  std::weak_ptr<storage::ShardData> readers;
-  if (beginning->replica != nullptr) readers = beginning->replica->data();
-  replicas_->voids().KeepData(beginning->from, beginning->copy, std::move(readers));
+  replicas_->voids().KeepData(beginning->from, beginning->copy, beginning->data);
   identity_->Save([this, beginning] { Store(beginning); });
 }
 
