@@ -137,9 +137,10 @@ std::vector<NodeReport> Ask(Client& client, const std::vector<NodeView>& nodes,
                             const NodeStatusOptions& options) {
   std::vector<std::future<Result<NodeStatusView>>> answers;
   for (const NodeView& node : nodes) {
-    answers.push_back(std::async(std::launch::async, [&client, &options, id = node.id] {
-      return client.NodeStatus(id, options);
-    }));
+    // Where no thread is to be had, one after the other: a node's dashboard asks, too.
+    answers.push_back(
+        std::async(std::launch::async | std::launch::deferred,
+                   [&client, &options, id = node.id] { return client.NodeStatus(id, options); }));
   }
   std::vector<NodeReport> reports;
   for (std::size_t i = 0; i < answers.size(); ++i) {
