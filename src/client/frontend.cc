@@ -13,7 +13,7 @@ namespace {
 
 /// What a call takes besides its keys and values, roughly.
 constexpr std::size_t kCallBytes = 1024;
-constexpr Duration kTimeoutMax = std::chrono::hours(24);
+constexpr Timeout kTimeoutMax = std::chrono::hours(24);
 /// Keys in one request. A shard's keys beyond that go in further requests, in parallel.
 constexpr std::size_t kKeysPerRequest = 256;
 

@@ -70,6 +70,7 @@ TEST_F(FrontendTest, WhatIsOverALimitIsRefusedBeforeAnythingIsSent) {
       {Put("k", "v", {.if_absent = true, .if_version = 1}), Code::kInvalidArgument, "exclude"},
       {Put("k", "v", {.timeout = -1ms}), Code::kInvalidArgument, "timeout"},
       {Put("k", "v", {.timeout = 25h}), Code::kInvalidArgument, "timeout"},
+      {Put("k", "v", {.timeout = Timeout::max()}), Code::kInvalidArgument, "timeout"},
   };
   for (const Case& each : cases) {
     ASSERT_TRUE(each.put->value.has_value()) << "answered at once";
