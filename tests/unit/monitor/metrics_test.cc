@@ -41,6 +41,7 @@ proto::NodeStatus SomeStatus() {
                            "map_version",
                            "moves",
                            "requests_limited",
+                           "requests_overloaded",
                            "requests_unreadable",
                            "requests_denied",
                            "peer_malformed",
