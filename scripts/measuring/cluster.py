@@ -78,9 +78,9 @@ class Cluster:
 
     def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags="", first_port=7101, pin=False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="ringfort-measure-"))
-        flags += " " + os.environ.get("RINGFORT_NODE_FLAGS", "")
+        self.flags = [*flags.split(), *os.environ.get("RINGFORT_NODE_FLAGS", "").split()]
         self.env = dict(os.environ, RINGFORT_CLUSTER_DIR=str(self.home / "cluster"), RINGFORT_BIN_DIR=str(programs),
-                        RINGFORT_NODE_FLAGS=flags, RINGFORT_SEEDS=f"127.0.0.1:{first_port}")
+                        RINGFORT_NODE_FLAGS=" ".join(self.flags), RINGFORT_SEEDS=f"127.0.0.1:{first_port}")
         self.certs = self.home / "cluster/certs"
         self.options = [option for option, wanted in (("--secure", secure), ("--pin", pin)) if wanted]
         self.env.pop("RINGFORT_TLS", None)
@@ -142,6 +142,8 @@ class Cluster:
             process.send_signal(signal.SIGINT)
             out, _ = process.communicate()
         figures.update(json.loads(out))
+        if figures["values_wrong"]:
+            raise ChildProcessError(f"{figures['values_wrong']} values that the load read were wrong or missing (run it by hand: {words})")
 
     def Shards(self):
         return self.Ctl("status")["shards"]
@@ -149,5 +151,6 @@ class Cluster:
     def Join(self, node):
         log = open(self.home / f"node-{node}.log", "w", encoding="utf-8")
         return subprocess.Popen([BIN / "ringfortd", "--join=127.0.0.1:7101,127.0.0.1:7102", f"--node={node}",
-                                 f"--listen=127.0.0.1:{7100 + node}", f"--data_dir={self.home}/node-{node}"],
+                                 f"--listen=127.0.0.1:{7100 + node}", f"--data_dir={self.home}/node-{node}",
+                                 f"--nodes_on_machine={len(self.Pids())}", *self.flags],
                                 stdout=log, stderr=log)

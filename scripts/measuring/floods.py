@@ -1,6 +1,8 @@
 """What one client sees of others who take all they can."""
 
+import concurrent.futures
 import contextlib
+import itertools
 import signal
 import socket
 import threading
@@ -11,26 +13,35 @@ from .cluster import BIN, WARM_S, Cluster, Running, StolenSeconds
 
 @contextlib.contextmanager
 def Strangers(count, slow_handshakes):
-    """So many connections, spread over three nodes, that say nothing, or one byte of a TLS handshake a second."""
-    def Drip():
-        record = b"\x16\x03\x01\x10\x00" + bytes(4096)
-        for byte in record:
-            for connection in connections:
-                with contextlib.suppress(OSError):  # The node has sent it away.
-                    connection.send(bytes([byte]))
-                if over.wait(1 / count):
-                    return
+    """So many connections, spread over three nodes, that say nothing, or one byte of a TLS handshake a second.
+
+    Nodes send them away at once, or after five seconds. So each is replaced when it is that old.
+    """
+    def Connect(i):
+        return socket.create_connection(("127.0.0.1", 7101 + i % 3), 10, ("127.0.0.2", 0))
+
+    def KeepUp():
+        for second, first in ((second, first) for second in itertools.count() for first in range(0, count, count // 50)):
+            for i in range(first, first + count // 50):
+                age = (second + i) % 5
+                if age == 0:
+                    connections[i].close()
+                    connections[i] = Connect(i)
+                if slow_handshakes and second >= age:
+                    with contextlib.suppress(OSError):  # The node has sent it away.
+                        connections[i].send(b"\x16\x03\x01\x10\x00"[age:age + 1])
+            if over.wait(1 / 50):
+                return
 
     over = threading.Event()
+    connections = []
     with contextlib.ExitStack() as stack:
-        connections = [stack.enter_context(socket.create_connection(("127.0.0.1", 7101 + i % 3), 10, ("127.0.0.2", 0)))
-                       for i in range(count)]
-        if slow_handshakes:
-            thread = threading.Thread(target=Drip)
-            thread.start()
-            stack.callback(thread.join)
-            stack.callback(over.set)
+        stack.callback(lambda: [connection.close() for connection in connections])
+        connections.extend(Connect(i) for i in range(count))
+        kept_up = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1)).submit(KeepUp)
+        stack.callback(over.set)
         yield {}
+    kept_up.result()
 
 
 @contextlib.contextmanager

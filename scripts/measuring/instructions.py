@@ -30,7 +30,7 @@ class CountedCluster(Cluster):
         for node in (1, 2, 3):
             words = ["valgrind", "--tool=callgrind", "--fair-sched=yes", self.programs / "ringfortd", f"--config={self.config}",
                      f"--node={node}", f"--data_dir=node-{node}", "--io_threads=1", "--log_segment_mb=16", "--heartbeat_ms=500",
-                     "--lease_ms=2000", "--election_timeout_ms=6000"]
+                     "--lease_ms=2000", "--election_timeout_ms=6000", *self.flags]
             self.processes.append(self.stack.enter_context(Running(words, cwd=self.home)))
         Until(self.TakesKeys, "the nodes did not serve under callgrind", 180)
 

@@ -20,6 +20,10 @@
 namespace ringfort::bench {
 namespace {
 
+/// A request of the warm-up that ends later than this after it is counted: else a stall that began
+/// there would show in no latency and no error.
+constexpr std::chrono::milliseconds kWarmupOverrunMax{100};
+
 using Clock = std::chrono::steady_clock;
 
 constexpr std::uint64_t kKeysOfAShardKey = 100;
@@ -228,7 +232,7 @@ class Lane {
       if (status.code() != Code::kOverloaded) ++answered_.answered;
       if (is_right.has_value()) ++answered_.checked;
       if (is_right == false) ++answered_.wrong;
-      if (choice.is_counted) {
+      if (choice.is_counted || now >= counted_from_ + kWarmupOverrunMax) {
         if (status.ok()) {
           answered_.latencies.Record(now - begin);
           answered_.by_kind[static_cast<std::size_t>(choice.kind)].Record(now - begin);

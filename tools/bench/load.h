@@ -91,11 +91,11 @@ Result<std::vector<Client>> ConnectClients(const ClientOptions& client_options,
                                            const LoadOptions& options);
 
 /// `clients` are those of ConnectClients. Requests that are sent before the warm-up is over are not
-/// counted. The outstanding requests together stay far below ClientOptions::pending_bytes_max: a
-/// request that the client refuses at once would be sent again at once, for ever deeper. SIGINT or
-/// SIGTERM ends it early, with the figures so far. `on_interval` is called by the caller's thread
-/// at the end of each interval, with what was answered in it; what is outstanding at the end counts
-/// to the last.
+/// counted, unless they outlast it by 100 ms. The outstanding requests together stay far below
+/// ClientOptions::pending_bytes_max: a request that the client refuses at once would be sent again
+/// at once, for ever deeper. SIGINT or SIGTERM ends it early, with the figures so far.
+/// `on_interval` is called by the caller's thread at the end of each interval, with what was
+/// answered in it; what is outstanding at the end counts to the last.
 LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
                    const std::function<void(const LoadResult&)>& on_interval);
 
