@@ -111,9 +111,8 @@ void Raft::AskForVotes(MonotonicTime now, bool pre_vote) {
            VoteRequest{pre_vote, log_.last_index(), log_.last_term(), campaign_.transfer_from});
   });
   // Nobody competes with a successor, and its second round would have to wait for the old lease.
-  const Duration vote_round = campaign_.transfer_from == ReplicaId()
-                                  ? kVoteRound
-                                  : std::max(kVoteRound, options_.election_timeout / 2);
+  const Duration vote_round =
+      campaign_.transfer_from == ReplicaId() ? kVoteRound : options_.election_timeout;
   campaign_.next_at = now + RoundPause(pre_vote ? kPreVoteRound : vote_round);
 }
 

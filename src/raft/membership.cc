@@ -135,10 +135,7 @@ void Raft::CountRounds(MonotonicTime now) {
   for (const Member& learner : members().learners) {
     Progress* progress = FindProgress(learner.id);
     if (progress == nullptr) continue;
-    // A probe behind entries says only that their answer is slow: the round tells how slow.
-    const bool is_slow = progress->connected && progress->state == Progress::State::kProbe &&
-                         !progress->inflights.empty();
-    if ((progress->state != Progress::State::kReplicate && !is_slow) || !progress->counted) {
+    if (!progress->KeepsUp() && !progress->IsSlow()) {  // The round tells how slow.
       progress->rounds.Reset();
     } else {
       progress->rounds.Count(now, progress->match, log_.last_index(), options_.election_timeout);

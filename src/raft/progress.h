@@ -138,6 +138,8 @@ struct Progress {
 
   /// When something was last sent that wants an answer; to try again when none comes.
   MonotonicTime asked_at = kNever;
+  /// When its answer to entries last became overdue.
+  MonotonicTime overdue_at = kNever;
   /// When it was last heard of in this term, by message or promise. For CheckQuorum.
   MonotonicTime heard_at = kNever;
   /// The sending time of the newest heartbeat that it acknowledged without naming this shard.
@@ -153,6 +155,10 @@ struct Progress {
 
   /// What it lacks is on its way, and what it has counts.
   [[nodiscard]] bool KeepsUp() const { return connected && counted && state == State::kReplicate; }
+  /// It kept up, and is probed only since its answer to entries is overdue.
+  [[nodiscard]] bool IsSlow() const {
+    return connected && counted && state == State::kProbe && !inflights.empty();
+  }
   /// It keeps up, and nothing is left to be sent to it of a log that ends at `last`.
   [[nodiscard]] bool WasSentAll(LogIndex last) const {
     return KeepsUp() && next > last && !wants_snapshot;

@@ -329,7 +329,10 @@ void Raft::RetryReplication(MonotonicTime now) {
         progress.unanswered = true;
       }
     } else if (!progress.inflights.empty()) {
-      if (overdue) progress.ProbeBehindInflights();
+      if (overdue) {
+        progress.ProbeBehindInflights();
+        progress.overdue_at = now;
+      }
     } else if ((progress.commit_sent < CommitToSend() && !is_busy) || (overdue && may_have_news)) {
       SendAppend(now, follower, progress, {});
     }

@@ -39,6 +39,8 @@ void Raft::ContinueTransfer(MonotonicTime now) {
   }
   if (progress->match < log_.last_index()) return;
   if (transfer.sent_at != kNever && now - transfer.sent_at < options_.retry_after) return;
+  // The election has its own time: a write before its votes would leave the shard without anybody.
+  if (transfer.sent_at == kNever) transfer.until = now + options_.election_timeout;
   transfer.sent_at = now;
   Send(transfer.target, TimeoutNow{});
 }

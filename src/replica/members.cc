@@ -76,10 +76,13 @@ bool Replica::Needs(NodeId node, const std::function<bool(NodeId)>& is_heard) co
   if (raft_.role() != raft::Role::kPrimary) return false;
   const ReplicaId leaver = ReplicaOn(node);
   if (!raft::IsVoter(raft_.members(), leaver)) return false;
+  // With a far follower, one of many shards always waits for an answer that is a little overdue.
+  const MonotonicTime lately = host_->Now() - options_.raft.election_timeout / 2;
   return !raft::QuorumHolds(raft_.members(), [&](ReplicaId id) {
     if (id == raft_.self()) return true;
     const raft::Progress* progress = ProgressOf(id);
-    return id != leaver && progress != nullptr && progress->KeepsUp() && is_heard(NodeOf(id));
+    if (id == leaver || progress == nullptr || !is_heard(NodeOf(id))) return false;
+    return progress->KeepsUp() || (progress->IsSlow() && progress->overdue_at > lately);
   });
 }
 

@@ -317,6 +317,21 @@ TEST_F(GracefulShutdownTest, APrimaryCountsWhoHasEverything) {
   EXPECT_EQ(needed_by(2), 1U) << "it is back, and has not said yet what it has";
   world_.Acknowledge();
   EXPECT_EQ(needed_by(2), 0U);
+
+  replica::Request write;
+  write.body.mutable_open_session();
+  write.reply = [](const proto::Response&) {};
+  world_.shards().Find(LoneLoop::kShard)->Submit(std::move(write));
+  const auto pass_beats = [&](int beats) {
+    for (int i = 0; i < beats; ++i) {
+      loop_.Pass(50ms);
+      for (const std::uint32_t node : {2U, 3U}) acknowledge(node);
+    }
+  };
+  pass_beats(5);
+  EXPECT_EQ(needed_by(2), 0U) << "3 may be far away";
+  pass_beats(7);
+  EXPECT_EQ(needed_by(2), 1U) << "3 takes no entries";
 }
 
 }  // namespace
