@@ -42,7 +42,9 @@ void Engine::NoteSpeed(const Call& call, const proto::Response& answer) {
     node->answer_bytes = (node->answer_bytes * (kShare - 1) + answer.ByteSizeLong()) / kShare;
     node->latency.Add(now - call.asked_at);
   }
-  node->window.Quick(call.charged, call.asked_at, now);
+  // A refusal, or the answer to a copy of a write, has not waited for the log as long as others.
+  const bool is_whole = !answer.has_error() && call.unanswered_attempts == 0;
+  node->window.Quick(call.charged, call.asked_at, now, is_whole ? call.way() : Window::Way::kNode);
 }
 
 void Engine::OnNoAnswer(Call* call, const Status& why) {

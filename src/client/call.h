@@ -141,6 +141,10 @@ struct Call {
   [[nodiscard]] bool is_for_shard() const {
     return target == Target::kPrimary || target == Target::kAnyReplica;
   }
+  [[nodiscard]] Window::Way way() const {
+    return request.has_write() || request.has_open_session() ? Window::Way::kLog
+                                                             : Window::Way::kNode;
+  }
   /// What tells the caller most: that the other nodes do not lead is no cause.
   [[nodiscard]] const Status& trouble() const { return refusal.ok() ? last_error : refusal; }
 

@@ -36,16 +36,18 @@ void Window::Ended(std::size_t bytes) {
   bytes_ -= bytes;
 }
 
-void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now) {
+void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way) {
   const Duration took = now - sent_at;
   latency_ = took;
   if (bytes >= tuning_->large_bytes) {
     large_latency_ = took;
     large_answered_at_ = now;
+  } else if (way == Way::kLog) {
+    shortest_logged_.Note(took, now);
   }
-  NoteRoundTrip(took, now);
-  if (IsSlow(took)) return Congested(sent_at, now);
-  if (IsSlowForItsSize(bytes, took)) return Shrink(sent_at, now, /*requests_too=*/false);
+  shortest_.Note(took, now);
+  if (IsSlow(took, way)) return Congested(sent_at, now);
+  if (IsSlowForItsSize(bytes, took, way)) return Shrink(sent_at, now, /*requests_too=*/false);
   if (!used_up_) return;
   used_up_ = false;
   requests_max_ += requests_max_ < requests_known_good_ ? 1 : kRequestsStep / requests_max_;
@@ -56,19 +58,20 @@ void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now) 
   bytes_max_ = std::min(bytes_max_, static_cast<double>(tuning_->bytes_most));
 }
 
-void Window::NoteRoundTrip(Duration took, MonotonicTime now) {
+void Window::Shortest::Note(Duration took, MonotonicTime now) {
   if (half_minute_began_ == kNever || now - half_minute_began_ > kBelieved) {
-    shortest_before_ = std::exchange(shortest_now_, Duration::max());
+    before_ = std::exchange(now_, Duration::max());
     half_minute_began_ = now;
   }
-  shortest_now_ = std::min(shortest_now_, took);
+  now_ = std::min(now_, took);
 }
 
-bool Window::IsSlowForItsSize(std::size_t bytes, Duration took) const {
-  if (bytes < tuning_->large_bytes || RoundTrip() == Duration::max()) return false;
+bool Window::IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const {
+  if (bytes < tuning_->large_bytes || RoundTrip(way) == Duration::max()) return false;
   const std::chrono::duration<double> own(static_cast<double>(bytes) /
                                           tuning_->large_bytes_per_second);
-  return took > RoundTrip() + tuning_->large_delay_max + std::chrono::duration_cast<Duration>(own);
+  return took >
+         RoundTrip(way) + tuning_->large_delay_max + std::chrono::duration_cast<Duration>(own);
 }
 
 void Window::Congested(MonotonicTime sent_at, MonotonicTime now) {

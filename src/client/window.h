@@ -19,6 +19,10 @@ namespace ringfort::client {
 /// client's loop.
 class Window {
  public:
+  /// What an answer has waited for. Each way is compared with its own shortest time: a far follower
+  /// or a slow disk is no queue.
+  enum class Way : std::uint8_t { kNode, kLog };
+
   explicit Window(const WindowTuning& tuning);
 
   /// Whether a request of `bytes` may leave now.
@@ -34,13 +38,13 @@ class Window {
   /// A request was answered, or is not on its way any more.
   void Ended(std::size_t bytes);
   /// A request sent at `sent_at` was answered without trouble. Before its Ended().
-  void Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now);
+  void Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way = Way::kNode);
   /// A request sent at `sent_at` was refused as too much, or had no answer in time.
   void Congested(MonotonicTime sent_at, MonotonicTime now);
 
   /// A request sent at `sent_at` is not waited for any more. Before its Ended().
-  void GivenUp(MonotonicTime sent_at, MonotonicTime now) {
-    if (IsSlow(now - sent_at)) Congested(sent_at, now);
+  void GivenUp(MonotonicTime sent_at, MonotonicTime now, Way way) {
+    if (IsSlow(now - sent_at, way)) Congested(sent_at, now);
   }
 
   /// How long the node may need for what is on its way to it, beside the usual.
@@ -56,15 +60,30 @@ class Window {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
-  /// Duration::max() while nothing was answered.
-  [[nodiscard]] Duration RoundTrip() const { return std::min(shortest_now_, shortest_before_); }
+  /// The shortest time to an answer in this half minute and in the one before: what the way takes
+  /// by itself.
+  class Shortest {
+   public:
+    void Note(Duration took, MonotonicTime now);
+    /// Duration::max() while nothing was answered.
+    [[nodiscard]] Duration get() const { return std::min(now_, before_); }
+
+   private:
+    Duration now_ = Duration::max();
+    Duration before_ = Duration::max();
+    MonotonicTime half_minute_began_ = kNever;
+  };
+
+  [[nodiscard]] Duration RoundTrip(Way way = Way::kNode) const {
+    const Duration logged = shortest_logged_.get();
+    return way == Way::kLog && logged != Duration::max() ? logged : shortest_.get();
+  }
   /// So long that others must have stood before it.
-  [[nodiscard]] bool IsSlow(Duration took) const {
-    return RoundTrip() != Duration::max() && took > RoundTrip() + tuning_->delay_max;
+  [[nodiscard]] bool IsSlow(Duration took, Way way) const {
+    return RoundTrip(way) != Duration::max() && took > RoundTrip(way) + tuning_->delay_max;
   }
   /// The same of a large request, which others of its size have stood before.
-  [[nodiscard]] bool IsSlowForItsSize(std::size_t bytes, Duration took) const;
-  void NoteRoundTrip(Duration took, MonotonicTime now);
+  [[nodiscard]] bool IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const;
   void Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too);
 
   const WindowTuning* tuning_;
@@ -83,11 +102,9 @@ class Window {
   /// The same of the last large one, for half a minute after `large_answered_at_`.
   Duration large_latency_{0};
   MonotonicTime large_answered_at_ = kNever;
-  /// The shortest time to an answer in this half minute and in the one before: what the way takes
-  /// by itself.
-  Duration shortest_now_ = Duration::max();
-  Duration shortest_before_ = Duration::max();
-  MonotonicTime half_minute_began_ = kNever;
+  /// Of all answers, and of those to requests that are not large and went through the log.
+  Shortest shortest_;
+  Shortest shortest_logged_;
   MonotonicTime shrunk_at_ = kNever;
 };
 

@@ -120,6 +120,21 @@ TEST_F(BusyNode, TwentyThousandPutsAtOnceAreStoredAndSentOnce) {
   EXPECT_EQ(cluster_.CountArrivals(IsWrite), std::size_t{kPuts});
 }
 
+// The run: the followers are on another continent, and gets are answered at once. The window stayed
+// at its least.
+TEST_F(BusyNode, WritesThatAreSlowByThemselvesAreNotTakenForAQueue) {
+  cluster_.service_time = [](std::uint32_t, const proto::Request& request) {
+    return request.has_get() ? Duration(0) : Duration(150ms);
+  };
+  Await(Get(KeyIn(0)));
+  const MonotonicTime start = loop_.Now();
+  std::vector<Handle<Result<Version>>> puts;
+  const std::string value(20'000, 'x');
+  for (int i = 0; i < 2000; ++i) puts.push_back(Put(KeyIn(0), value, {.timeout = 60s}));
+  for (const auto& put : puts) ASSERT_TRUE(Wait(put).ok());
+  EXPECT_LT(loop_.Now() - start, 3s);
+}
+
 TEST_F(BusyNode, LargeValuesAreSentOnce) {
   ServeOneByOne(6 << 20, 0us);
   std::vector<Handle<Result<Version>>> puts;
