@@ -13,6 +13,8 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kPollInterval{50};
+/// Under a stream of writes, a replica that is no more behind has caught up.
+constexpr std::chrono::seconds kLagMax{1};
 /// While waiting, a node that is frozen must not hold up each look at the others.
 constexpr std::chrono::milliseconds kPollTimeout{1000};
 /// How the library says that a hello or a TLS handshake got no answer. Its code is that of any
@@ -230,6 +232,7 @@ Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
                     const std::function<void(const Survey&)>& progress) {
   const Clock::time_point deadline = Clock::now() + limit;
   std::optional<Survey> earlier;
+  Clock::time_point earlier_at;
   std::string last;
   while (true) {
     const auto timeout = TimeForLook(deadline, kPollTimeout);
@@ -240,7 +243,13 @@ Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
       last = missing(*survey);
       if (last.empty()) return survey;
       if (progress) progress(*survey);
-      earlier = std::move(survey).value();
+      // A follower with a slow disk never has what was committed one look ago.
+      const bool is_good =
+          earlier && Clock::now() - earlier_at < kLagMax && earlier->has_primaries();
+      if (!is_good) {
+        earlier = std::move(survey).value();
+        earlier_at = Clock::now();
+      }
     } else {
       last = survey.status().message();
     }
