@@ -7,6 +7,14 @@
 #include "wire/status_codec.h"
 
 namespace ringfort::client {
+namespace {
+
+/// Of a write that was applied, and has changed nothing.
+bool IsOutcome(Code code) {
+  return code == Code::kConditionFailed || code == Code::kNotFound;
+}
+
+}  // namespace
 
 void Engine::OnAnswer(Call* call, Result<proto::Response>&& answer) {
   call->attempt_id = 0;
@@ -42,9 +50,11 @@ void Engine::NoteSpeed(const Call& call, const proto::Response& answer) {
     node->answer_bytes = (node->answer_bytes * (kShare - 1) + answer.ByteSizeLong()) / kShare;
     node->latency.Add(now - call.asked_at);
   }
-  // A refusal, or the answer to a copy of a write, has not waited for the log as long as others.
-  const bool is_whole = !answer.has_error() && call.unanswered_attempts == 0;
-  node->window.Quick(call.charged, call.asked_at, now, is_whole ? call.way() : Window::Way::kNode);
+  // Other errors, and the answer to a copy of a write, have not waited for the log as long.
+  const bool waited =
+      (!answer.has_error() || IsOutcome(static_cast<Code>(answer.error().code()))) &&
+      call.unanswered_attempts == 0;
+  node->window.Quick(call.charged, call.asked_at, now, waited ? call.way() : Window::Way::kNode);
 }
 
 void Engine::OnNoAnswer(Call* call, const Status& why) {
@@ -122,7 +132,7 @@ void Engine::OnError(Call* call, const proto::Error& error) {
   if (why.code() == Code::kSessionExpired && call->session != nullptr) {
     return OnSessionExpired(call, std::move(why));
   }
-  const bool refused = why.code() == Code::kConditionFailed || why.code() == Code::kNotFound;
+  const bool refused = IsOutcome(why.code());
   if (refused && call->is_write) {
     // The recorded outcome of this sequence number: it stands for every try.
     FoundPrimary(ShardId(call->request.shard()), node);

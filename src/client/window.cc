@@ -42,9 +42,8 @@ void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, 
   if (bytes >= tuning_->large_bytes) {
     large_latency_ = took;
     large_answered_at_ = now;
-  } else if (way == Way::kLog) {
-    shortest_logged_.Note(took, now);
   }
+  if (way == Way::kLog) shortest_logged_.Note(took, now);
   shortest_.Note(took, now);
   if (IsSlow(took, way)) return Congested(sent_at, now);
   if (IsSlowForItsSize(bytes, took, way)) return Shrink(sent_at, now, /*requests_too=*/false);
@@ -60,10 +59,10 @@ void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, 
 
 void Window::Shortest::Note(Duration took, MonotonicTime now) {
   if (half_minute_began_ == kNever || now - half_minute_began_ > kBelieved) {
-    before_ = std::exchange(now_, Duration::max());
+    previous_ = std::exchange(current_, Duration::max());
     half_minute_began_ = now;
   }
-  now_ = std::min(now_, took);
+  current_ = std::min(current_, took);
 }
 
 bool Window::IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const {

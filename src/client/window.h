@@ -66,11 +66,11 @@ class Window {
    public:
     void Note(Duration took, MonotonicTime now);
     /// Duration::max() while nothing was answered.
-    [[nodiscard]] Duration get() const { return std::min(now_, before_); }
+    [[nodiscard]] Duration get() const { return std::min(current_, previous_); }
 
    private:
-    Duration now_ = Duration::max();
-    Duration before_ = Duration::max();
+    Duration current_ = Duration::max();
+    Duration previous_ = Duration::max();
     MonotonicTime half_minute_began_ = kNever;
   };
 
@@ -102,7 +102,7 @@ class Window {
   /// The same of the last large one, for half a minute after `large_answered_at_`.
   Duration large_latency_{0};
   MonotonicTime large_answered_at_ = kNever;
-  /// Of all answers, and of those to requests that are not large and went through the log.
+  /// Of all answers, and of those that have waited for the log.
   Shortest shortest_;
   Shortest shortest_logged_;
   MonotonicTime shrunk_at_ = kNever;

@@ -11,7 +11,7 @@ namespace {
 /// Name resolution and all of a name's addresses.
 constexpr Duration kConnectTimeout = std::chrono::seconds(1);
 constexpr Duration kSynAnswerMax = std::chrono::milliseconds(250);
-/// With Target::is_patient; the handshake of TLS is among the first.
+/// With Target::is_patient. The first includes the handshake of TLS.
 constexpr Duration kPatientConnectTimeout = std::chrono::seconds(5);
 constexpr Duration kPatientSynAnswerMax = std::chrono::seconds(2);
 constexpr Duration kReplyTimeout = std::chrono::seconds(5);

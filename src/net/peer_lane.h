@@ -42,7 +42,8 @@ class PeerLaneOwner {
 /// loses nothing by it.
 ///
 /// A SYN that nobody answers is given up after 250 ms, and so is a hello that the peer's machine
-/// does not acknowledge: in both cases the kernel would ask again after pauses that double. A
+/// does not acknowledge: in both cases the kernel would ask again after pauses that double.
+/// Beside those, one dial waits 2 s, for a far peer. A
 /// connection whose hello was acknowledged, and not answered, is to a process that hangs: it is
 /// kept, and one more is dialed every second, for the answer may have been lost.
 ///

@@ -11,11 +11,6 @@ namespace {
 // Heartbeats that wait for their answer, beside those of the time below; older ones prove nothing
 // that newer ones do not.
 constexpr std::size_t kSentMax = 64;
-// An election timeout has at least so many leases, and a lease so many beats.
-constexpr int kLeasesOfATimeout = 3;
-constexpr int kBeatsOfALease = 3;
-// No node can be configured to ask for less (ringfortd --lease_ms).
-constexpr Duration kLeaseMin = std::chrono::milliseconds(20);
 // After so many without an answer the link may be dead, and TCP would find out late.
 constexpr int kUnansweredMax = 3;
 

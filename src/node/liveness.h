@@ -26,6 +26,11 @@
 
 namespace ringfort::node {
 
+/// Of every node: an election timeout has at least so many leases, and a lease so many beats.
+inline constexpr std::uint32_t kLeasesOfATimeout = 3;
+inline constexpr std::uint32_t kBeatsOfALease = 3;
+inline constexpr std::chrono::milliseconds kLeaseMin{20};
+
 struct LivenessOptions {
   Duration interval = std::chrono::milliseconds(50);
   /// What this node promises and asks to be promised.

@@ -135,7 +135,8 @@ void Raft::CountRounds(MonotonicTime now) {
   for (const Member& learner : members().learners) {
     Progress* progress = FindProgress(learner.id);
     if (progress == nullptr) continue;
-    if (!progress->KeepsUp() && !progress->IsSlow()) {  // The round tells how slow.
+    // An answer may only be slow: the round tells how slow.
+    if (!progress->KeepsUp() && !progress->IsProbedBehindInflights()) {
       progress->rounds.Reset();
     } else {
       progress->rounds.Count(now, progress->match, log_.last_index(), options_.election_timeout);

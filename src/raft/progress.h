@@ -155,8 +155,8 @@ struct Progress {
 
   /// What it lacks is on its way, and what it has counts.
   [[nodiscard]] bool KeepsUp() const { return connected && counted && state == State::kReplicate; }
-  /// It kept up, and is probed only since its answer to entries is overdue.
-  [[nodiscard]] bool IsSlow() const {
+  /// It kept up, and what was sent to it may still arrive.
+  [[nodiscard]] bool IsProbedBehindInflights() const {
     return connected && counted && state == State::kProbe && !inflights.empty();
   }
   /// It keeps up, and nothing is left to be sent to it of a log that ends at `last`.

@@ -108,8 +108,9 @@ class Raft {
   /// caught up, or those who keep up could not end the change.
   Result<LogIndex> ChangeMembers(MonotonicTime now, const MembersChange& change);
   /// Hands the role over to a voter that keeps up. It gives up its lease for the rest of the term,
-  /// and takes no commands until the other leads, or an election timeout has passed. kNotPrimary,
-  /// kUnavailable (not now), kInvalidArgument (no such voter).
+  /// and takes no commands until the other leads: for an election timeout while it catches up,
+  /// and for another from TimeoutNow. kNotPrimary, kUnavailable (not now), kInvalidArgument (no
+  /// such voter).
   Status TransferTo(MonotonicTime now, ReplicaId target);
   /// What the Ready with this id stored is synced. Ids come back in order; skipping one reports it
   /// too.

@@ -131,6 +131,7 @@ void Raft::OnConnected(MonotonicTime now, ReplicaId member) {
   Progress* progress = FindProgress(member);
   if (progress == nullptr) return;
   progress->connected = true;
+  progress->overdue_at = kNever;
   progress->ForgetConfirmation();
   if (progress->state == Progress::State::kQuarantined) return;
   leading_.replicate_wanted = true;

@@ -82,7 +82,8 @@ bool Replica::Needs(NodeId node, const std::function<bool(NodeId)>& is_heard) co
     if (id == raft_.self()) return true;
     const raft::Progress* progress = ProgressOf(id);
     if (id == leaver || progress == nullptr || !is_heard(NodeOf(id))) return false;
-    return progress->KeepsUp() || (progress->IsSlow() && progress->overdue_at > lately);
+    return progress->KeepsUp() ||
+           (progress->IsProbedBehindInflights() && progress->overdue_at > lately);
   });
 }
 

@@ -29,7 +29,7 @@ class DeletedRanges {
   [[nodiscard]] std::uint64_t overlaps() const { return overlaps_; }
 
  private:
-  /// With more the memtable is flushed in any case.
+  /// With more the memtable is flushed in any case, by what each range counts for.
   static constexpr std::size_t kKeptMax = 512;
 
   std::vector<std::pair<std::string, std::string>> kept_;

@@ -27,7 +27,6 @@ void Drainer::Wake(Member* member) {
 void Drainer::Remove(Member* member) {
   std::unique_lock lock(mutex_);
   std::erase(queue_, member);
-  later_.erase(member);
   changed_.wait(lock, [&] { return served_ != member; });
   std::erase(queue_, member);  // Its last piece may have asked for more.
   later_.erase(member);

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <vector>
 
+#include "node/liveness.h"
 #include "ring/cluster_config.h"
 #include "ring/node_address.h"
 #include "server/command_line.h"
@@ -286,9 +287,10 @@ Status CheckRanges() {
   };
   for (const Range& range : {
            Range{"io_threads", FLAGS_io_threads, 0, kLoopsMax},
-           Range{"lease_ms", FLAGS_lease_ms, 20, 10'000},
-           Range{"heartbeat_ms", FLAGS_heartbeat_ms, 1, FLAGS_lease_ms / 3},
-           Range{"election_timeout_ms", FLAGS_election_timeout_ms, 3ULL * FLAGS_lease_ms, 60'000},
+           Range{"lease_ms", FLAGS_lease_ms, node::kLeaseMin.count(), 10'000},
+           Range{"heartbeat_ms", FLAGS_heartbeat_ms, 1, FLAGS_lease_ms / node::kBeatsOfALease},
+           Range{"election_timeout_ms", FLAGS_election_timeout_ms,
+                 std::uint64_t{FLAGS_lease_ms} * node::kLeasesOfATimeout, 60'000},
            Range{"weight", FLAGS_weight, 1, ring::kWeightMax},
            Range{"join_timeout_s", FLAGS_join_timeout_s, 1, 3600},
            Range{"repair_after_s", FLAGS_repair_after_s, 5, 1U << 30},

@@ -13,6 +13,7 @@ namespace ringfort::wal {
 namespace {
 
 /// Zeros are written and synced in pieces, so that the log's own syncs never wait behind much.
+/// While the log waits for the file, only the last piece is synced.
 constexpr std::uint64_t kFillChunkBytes = 1 << 20;
 /// How often to look whether the last reader of a retired segment has let go of it.
 constexpr std::chrono::milliseconds kReaderPoll{5};

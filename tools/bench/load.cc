@@ -140,7 +140,7 @@ class Lane {
     std::uint64_t key = 0;
     std::uint32_t scan_entries = 0;
     /// It is sent after the warm-up, whenever it was due.
-    bool is_counted = false;
+    bool is_after_warmup = false;
   };
 
   void Pace() {
@@ -182,7 +182,7 @@ class Lane {
     std::uint64_t dice = random_() % 100;
     std::size_t kind = 0;
     while (dice >= options_.workload.mix[kind]) dice -= options_.workload.mix[kind++];
-    Choice choice{.kind = static_cast<RequestKind>(kind), .is_counted = now >= counted_from_};
+    Choice choice{.kind = static_cast<RequestKind>(kind), .is_after_warmup = now >= counted_from_};
     choice.key = choice.kind == RequestKind::kInsert ? keys_->BeginInsert()
                                                      : picker_.Pick(random_, keys_->there());
     choice.scan_entries = 1 + static_cast<std::uint32_t>(random_() % options_.scan_entries_max);
@@ -232,7 +232,7 @@ class Lane {
       if (status.code() != Code::kOverloaded) ++answered_.answered;
       if (is_right.has_value()) ++answered_.checked;
       if (is_right == false) ++answered_.wrong;
-      if (choice.is_counted || now >= counted_from_ + kWarmupOverrunMax) {
+      if (choice.is_after_warmup || now >= counted_from_ + kWarmupOverrunMax) {
         if (status.ok()) {
           answered_.latencies.Record(now - begin);
           answered_.by_kind[static_cast<std::size_t>(choice.kind)].Record(now - begin);

@@ -13,7 +13,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kPollInterval{50};
-/// Under a stream of writes, a replica that is no more behind has caught up.
+/// Under a stream of writes, a replica that is at most this far behind has caught up.
 constexpr std::chrono::seconds kLagMax{1};
 /// While waiting, a node that is frozen must not hold up each look at the others.
 constexpr std::chrono::milliseconds kPollTimeout{1000};
@@ -244,9 +244,9 @@ Result<Survey> Wait(Client& client, std::chrono::milliseconds limit,
       if (last.empty()) return survey;
       if (progress) progress(*survey);
       // A follower with a slow disk never has what was committed one look ago.
-      const bool is_good =
+      const bool keeps_target =
           earlier && Clock::now() - earlier_at < kLagMax && earlier->has_primaries();
-      if (!is_good) {
+      if (!keeps_target) {
         earlier = std::move(survey).value();
         earlier_at = Clock::now();
       }
