@@ -42,10 +42,10 @@ class PeerLaneOwner {
 /// loses nothing by it.
 ///
 /// A SYN that nobody answers is given up after 250 ms, and so is a hello that the peer's machine
-/// does not acknowledge: in both cases the kernel would ask again after pauses that double.
-/// Beside those, one dial waits 2 s, for a far peer. A
-/// connection whose hello was acknowledged, and not answered, is to a process that hangs: it is
-/// kept, and one more is dialed every second, for the answer may have been lost.
+/// does not acknowledge: in both cases the kernel would ask again after pauses that double. Beside
+/// those, one dial waits 2 s, for a far peer. A connection whose hello was acknowledged, and not
+/// answered, is to a process that hangs: it is kept, and one more is dialed every second, for the
+/// answer may have been lost.
 ///
 /// Of the control loop, on which it is made, used and stopped. `owner`, `loop` and `group` outlive
 /// it.

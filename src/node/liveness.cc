@@ -8,8 +8,8 @@
 namespace ringfort::node {
 namespace {
 
-// Heartbeats that wait for their answer, beside those of the time below; older ones prove nothing
-// that newer ones do not.
+// Heartbeats that wait for their answer: those of three leases, and so many more. Older ones prove
+// nothing that newer ones do not.
 constexpr std::size_t kSentMax = 64;
 // After so many without an answer the link may be dead, and TCP would find out late.
 constexpr int kUnansweredMax = 3;
