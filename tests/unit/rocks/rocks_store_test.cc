@@ -434,6 +434,9 @@ TEST_F(EmptiedAsARange, AgainAndAgainMakesNoStormOfFlushes) {
     ASSERT_TRUE(data_->Apply(PutsOf(100 * round, 100), At(++index_), true).ok());
     Delete(KeyOf(100 * round), KeyOf(100 * round + 100));
   }
+  // RocksDB makes one flush of two that both wait for its thread.
+  ASSERT_TRUE(IsFlushedBeyond(0));
+  FillAndEmpty(1);
   ASSERT_TRUE(data_->Flush().ok());
   EXPECT_EQ(flushes_ - at_start, 2) << "after 16,384 writes, and at the end";
 }
