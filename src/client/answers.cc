@@ -51,10 +51,17 @@ void Engine::NoteSpeed(const Call& call, const proto::Response& answer) {
     node->latency.Add(now - call.asked_at);
   }
   // Other errors, and the answer to a copy of a write, have not waited for the log as long.
-  const bool waited =
-      (!answer.has_error() || IsOutcome(static_cast<Code>(answer.error().code()))) &&
-      call.unanswered_attempts == 0;
-  node->window.Quick(call.charged, call.asked_at, now, waited ? call.way() : Window::Way::kNode);
+  const bool is_logged =
+      call.way() == Window::Way::kLog &&
+      (!answer.has_error() || IsOutcome(static_cast<Code>(answer.error().code())));
+  const bool is_first = call.unanswered_attempts == 0;
+  node->window.Quick(call.charged, call.asked_at, now,
+                     is_logged && is_first ? Window::Way::kLog : Window::Way::kNode);
+  // Where every write takes longer than a try, no first try is ever answered.
+  if (is_logged && call.unanswered_by == node) {
+    node->window.Repeated(std::min(now - call.unanswered_since, tuning_.attempt_timeout.most / 2),
+                          now);
+  }
 }
 
 void Engine::OnNoAnswer(Call* call, const Status& why) {

@@ -229,7 +229,8 @@ Duration Engine::AttemptTimeout(const Call& call) const {
   const Backoff& patience = call.target == Call::Target::kMetaPrimary ? tuning_.meta_attempt_timeout
                                                                       : tuning_.attempt_timeout;
   return patience.Whole(call.unanswered_attempts) +
-         call.asked->window.AllowanceFor(call.charged, call.unanswered_attempts, call.asked_at);
+         call.asked->window.AllowanceFor(call.charged, call.unanswered_attempts, call.asked_at,
+                                         call.way());
 }
 
 void Engine::OnAttemptTimeout(Call* call) {
@@ -253,6 +254,7 @@ void Engine::OnAttemptTimeout(Call* call) {
   call->last_error = {Code::kUnavailable, node->Name() + " did not answer within " +
                                               std::to_string(waited.count()) + " ms"};
   ++call->unanswered_attempts;
+  if (std::exchange(call->unanswered_by, node) != node) call->unanswered_since = call->asked_at;
   GiveTryUp(call);
   if (quiet) {
     nodes_.Unresponsive(node, call->last_error);

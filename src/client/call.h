@@ -129,6 +129,9 @@ struct Call {
 
   std::uint32_t attempts = 0;
   std::uint32_t unanswered_attempts = 0;
+  /// Who left the last of those unanswered, and when it was asked first.
+  const Node* unanswered_by = nullptr;
+  MonotonicTime unanswered_since;
   std::uint32_t pauses = 0;
   /// Why the last try failed; ok while none has.
   Status last_error;

@@ -94,19 +94,19 @@ void Window::Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too)
   bytes_peak_ = bytes_;
 }
 
-Duration Window::Allowance() const {
+Duration Window::Allowance(Way way) const {
   const auto transfer =
       std::chrono::duration<double>(static_cast<double>(bytes_) / tuning_->bytes_per_second_least);
   Duration allowance = std::chrono::duration_cast<Duration>(transfer);
-  if (RoundTrip() != Duration::max()) allowance += RoundTrip();
+  if (RoundTrip(way) != Duration::max()) allowance += RoundTrip(way);
   return allowance;
 }
 
-Duration Window::AllowanceFor(std::size_t bytes, std::uint32_t unanswered,
-                              MonotonicTime sent_at) const {
-  if (bytes < tuning_->large_bytes) return Allowance();
+Duration Window::AllowanceFor(std::size_t bytes, std::uint32_t unanswered, MonotonicTime sent_at,
+                              Way way) const {
+  if (bytes < tuning_->large_bytes) return Allowance(way);
   const Duration grown =
-      Allowance() * (1 << (2 * std::min(unanswered, 3U)));  // 1, 4, 16, 64 times.
+      Allowance(way) * (1 << (2 * std::min(unanswered, 3U)));  // 1, 4, 16, 64 times.
   return large_answered_at_ < sent_at - kBelieved ? grown : std::max(grown, 2 * large_latency_);
 }
 

@@ -39,6 +39,8 @@ class Window {
   void Ended(std::size_t bytes);
   /// A request sent at `sent_at` was answered without trouble. Before its Ended().
   void Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way = Way::kNode);
+  /// A write that was sent more than once was answered so long after its first try.
+  void Repeated(Duration took, MonotonicTime now) { shortest_logged_.Note(took, now); }
   /// A request sent at `sent_at` was refused as too much, or had no answer in time.
   void Congested(MonotonicTime sent_at, MonotonicTime now);
 
@@ -48,11 +50,11 @@ class Window {
   }
 
   /// How long the node may need for what is on its way to it, beside the usual.
-  [[nodiscard]] Duration Allowance() const;
+  [[nodiscard]] Duration Allowance(Way way) const;
   /// The same for a request of `bytes`. A large one gets more where the last one was slow, and for
   /// each of its `unanswered` tries: a copy of it would make a slow way slower.
   [[nodiscard]] Duration AllowanceFor(std::size_t bytes, std::uint32_t unanswered,
-                                      MonotonicTime sent_at) const;
+                                      MonotonicTime sent_at, Way way) const;
 
   /// How long the last answer took.
   [[nodiscard]] Duration latency() const { return latency_; }
@@ -74,9 +76,10 @@ class Window {
     MonotonicTime half_minute_began_ = kNever;
   };
 
-  [[nodiscard]] Duration RoundTrip(Way way = Way::kNode) const {
+  /// Without a queue. A write may still wait for the sync that is under way, and then for its own.
+  [[nodiscard]] Duration RoundTrip(Way way) const {
     const Duration logged = shortest_logged_.get();
-    return way == Way::kLog && logged != Duration::max() ? logged : shortest_.get();
+    return way == Way::kLog && logged != Duration::max() ? 2 * logged : shortest_.get();
   }
   /// So long that others must have stood before it.
   [[nodiscard]] bool IsSlow(Duration took, Way way) const {

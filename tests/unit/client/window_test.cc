@@ -13,14 +13,14 @@ using testing::HasSubstr;
 class WindowTest : public testing::Test {
  protected:
   /// Fills the window with requests of `bytes`, and answers all of them after `took`.
-  std::size_t Round(std::size_t bytes, Duration took) {
+  std::size_t Round(std::size_t bytes, Duration took, Window::Way way = Window::Way::kNode) {
     const MonotonicTime sent_at = now_;
     std::size_t sent = 0;
     for (; window_.HasRoom(bytes); ++sent) window_.Sent(bytes);
     now_ += took;
     for (std::size_t i = 0; i < sent; ++i) {
       window_.UsedUp();
-      window_.Quick(bytes, sent_at, now_);
+      window_.Quick(bytes, sent_at, now_, way);
       window_.Ended(bytes);
     }
     return sent;
@@ -54,6 +54,15 @@ TEST_F(WindowTest, AWayThatIsLongByItselfIsNotTakenForAQueue) {
   EXPECT_EQ(Round(100, 400ms), tuning_.requests_most);
 }
 
+// The run: each sync takes 230 ms. The window fell to its least, and one put in 13 timed out.
+TEST_F(WindowTest, AWriteThatWaitsForTheSyncBeforeItsOwnIsNotTakenForAQueue) {
+  Round(100, 230ms, Window::Way::kLog);
+  for (int i = 0; i < 10; ++i) Round(100, 460ms, Window::Way::kLog);
+  EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_most);
+  for (int i = 0; i < 32; ++i) Round(100, 690ms, Window::Way::kLog);
+  EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_least);
+}
+
 // The run: 64 puts of 1 MB are always on their way, and each get of another client waits 150 ms.
 TEST_F(WindowTest, LargeRequestsFormNoQueue) {
   constexpr std::size_t kLarge = std::size_t{1} << 20;
@@ -78,7 +87,7 @@ TEST_F(WindowTest, IsBoundedInBytes) {
 
 TEST_F(WindowTest, WhatIsOnItsWayIsAllowedTime) {
   window_.Sent(std::size_t{8} << 20);
-  EXPECT_EQ(window_.Allowance(), 2s);
+  EXPECT_EQ(window_.Allowance(Window::Way::kNode), 2s);
 }
 
 TEST_F(WindowTest, OnlyLargeRequestsGetMoreTimeAndOnlyWhileTheWayIsSlow) {
@@ -86,12 +95,15 @@ TEST_F(WindowTest, OnlyLargeRequestsGetMoreTimeAndOnlyWhileTheWayIsSlow) {
   Round(100, 0s);
   Round(kLarge, 8s);
   window_.Sent(kLarge);
-  EXPECT_EQ(window_.AllowanceFor(kLarge, 0, now_), 16s);
-  EXPECT_EQ(window_.AllowanceFor(kLarge, 0, now_ + 1min), 2s);
-  EXPECT_EQ(window_.AllowanceFor(kLarge, 1000, now_), 128s);
-  EXPECT_EQ(window_.AllowanceFor(100, 1000, now_), 2s);
+  const auto allowance = [this](std::size_t bytes, std::uint32_t unanswered, MonotonicTime at) {
+    return window_.AllowanceFor(bytes, unanswered, at, Window::Way::kNode);
+  };
+  EXPECT_EQ(allowance(kLarge, 0, now_), 16s);
+  EXPECT_EQ(allowance(kLarge, 0, now_ + 1min), 2s);
+  EXPECT_EQ(allowance(kLarge, 1000, now_), 128s);
+  EXPECT_EQ(allowance(100, 1000, now_), 2s);
   window_.Quick(tuning_.large_bytes, now_, now_ + 300ms);
-  EXPECT_EQ(window_.AllowanceFor(kLarge, 0, now_), 2s) << "one slow sync delays no failover";
+  EXPECT_EQ(allowance(kLarge, 0, now_), 2s) << "one slow sync delays no failover";
 }
 
 /// A node that takes one request after the other.
@@ -133,6 +145,33 @@ TEST_F(BusyNode, WritesThatAreSlowByThemselvesAreNotTakenForAQueue) {
   for (int i = 0; i < 2000; ++i) puts.push_back(Put(KeyIn(0), value, {.timeout = 60s}));
   for (const auto& put : puts) ASSERT_TRUE(Wait(put).ok());
   EXPECT_LT(loop_.Now() - start, 3s);
+}
+
+TEST_F(BusyNode, WritesThatAllTakeLongerThanATryAreSoonSentOnce) {
+  cluster_.service_time = [](std::uint32_t, const proto::Request& request) {
+    return request.has_write() || request.has_open_session() ? Duration(500ms) : Duration(0);
+  };
+  ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+  cluster_.arrivals.clear();
+  for (int i = 0; i < 10; ++i) {
+    Await(Get(KeyIn(0)));
+    ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+  }
+  EXPECT_EQ(cluster_.CountArrivals(IsWrite), 10U);
+}
+
+TEST_F(BusyNode, OneSlowWriteAmongQuickOnesDelaysNoFailover) {
+  Await(Put(KeyIn(0), "v"));
+  cluster_.Freeze(1);
+  const auto slow = Put(KeyIn(0), "v");
+  loop_.RunFor(2s);
+  cluster_.Thaw(1);
+  ASSERT_TRUE(Wait(slow).ok());
+  cluster_.Freeze(1);
+  cluster_.SetPrimaries(2);
+  const MonotonicTime frozen_at = loop_.Now();
+  EXPECT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+  EXPECT_LE(loop_.Now() - frozen_at, 305ms);
 }
 
 TEST_F(BusyNode, LargeValuesAreSentOnce) {
