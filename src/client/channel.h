@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/ids.h"
+#include "base/time.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
 
@@ -33,6 +34,9 @@ class Channel {
   virtual void Expect(NodeId node) = 0;
   /// How much has come on the connection that is up: it grows while a large answer arrives.
   [[nodiscard]] virtual std::uint64_t received_bytes() const { return 0; }
+  /// Breaks the connection off if the other machine has acknowledged nothing of it for so long,
+  /// though bytes wait. The requests in flight fail then, never inside.
+  virtual void BreakOffIfUnheardFor(Duration /*time*/) {}
   /// Gives the request up: its `done` is not called any more. Returns whether the node may have it;
   /// false only when no byte of it was, or will be, handed to the socket. The request is in flight.
   virtual bool Cancel(RequestId request) = 0;

@@ -149,7 +149,11 @@ void Nodes::OnProbeQuiet(Node* node) {
   // nowhere never will: try another one later.
   node->probe_timer = loop_.RunAt(loop_.Now() + tuning_.probe.most, [this, node] {
     Cancel(node, std::exchange(node->probe, 0));
-    if (node->in_flight == 0) node->channel.reset();
+    if (node->in_flight == 0) {
+      node->channel.reset();
+    } else {
+      node->channel->BreakOffIfUnheardFor(tuning_.probe.most);
+    }
     SendProbe(node);
   });
 }

@@ -108,6 +108,15 @@ void Channel::Expect(NodeId node) {
   });
 }
 
+void Channel::BreakOffIfUnheardFor(Duration time) {
+  if (state_ != State::kUp || !connection_->IsUnheardFor(time)) return;
+  loop_->Post([connection = connection_, address = address_.ToString()] {
+    connection->Close(
+        {Code::kUnavailable, address + " acknowledges nothing on this connection; check that the "
+                                       "machine is up and that no firewall is in between"});
+  });
+}
+
 void Channel::Close(const Status& why) {
   RF_CHECK(loop_->on_thread());
   closed_ = true;

@@ -70,6 +70,10 @@ class Channel final : public Connection::Handler, public std::enable_shared_from
   /// Fails all calls with `why`, and every later one with kCancelled.
   void Close(const Status& why);
 
+  /// Gives the connection up if the other machine has acknowledged nothing of it for so long,
+  /// though bytes wait. Its calls fail later, never inside.
+  void BreakOffIfUnheardFor(Duration time);
+
   /// Only that node is to answer from now on: a connection to another is given up, and dialed anew.
   void Expect(NodeId node);
 

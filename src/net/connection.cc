@@ -38,6 +38,7 @@ Connection::Connection(EventLoop* loop, ConnectionGroup* group, std::shared_ptr<
       group_(group),
       options_(options),
       handler_(std::move(handler)),
+      progress_(options.patience),
       frames_(options.read_buffer_bytes, options.memory),
       outbox_(options.outbox_bytes_max, options.memory) {}
 
@@ -74,7 +75,7 @@ void Connection::Dial(Address address, Duration timeout, Duration answer_max) {
     });
     return;
   }
-  io_->dialer.emplace(&loop_->context(), &loop_->names());
+  io_->dialer.emplace(&loop_->context(), &loop_->names(), options_.segment_bytes_max);
   SetDeadline(timeout, /*status=*/{});  // That depends on how far it has come by then.
   asio::co_spawn(loop_->context(), DialAndRead(shared_from_this(), std::move(address), answer_max),
                  kRethrow);

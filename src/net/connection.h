@@ -101,6 +101,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
     Traffic* traffic = nullptr;
     /// Whether the handler is told of what OnStalled says. Costs nothing while no bytes wait.
     bool watch_progress = false;
+    /// Of its ProgressWatch.
+    int patience = 1;
+    /// Of what is dialed: the most bytes in a segment of TCP, both ways. 0: as the kernel likes.
+    int segment_bytes_max = 0;
     /// What is read beyond read_buffer_bytes and what waits to be written takes of it; a frame for
     /// which there is no room is passed over. May be null; outlives the connection's life.
     ByteBudget* memory = nullptr;
@@ -185,6 +189,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] std::uint64_t taken_bytes() const;
   /// How many bytes were read. On the loop.
   [[nodiscard]] std::uint64_t received_bytes() const { return frames_.received_bytes(); }
+  /// Bytes wait, and the other machine has acknowledged nothing for so long. On the loop.
+  [[nodiscard]] bool IsUnheardFor(Duration time) const;
   /// How many bytes the socket has yet to take. Thread-safe.
   [[nodiscard]] std::uint64_t waiting_bytes() const;
 

@@ -168,6 +168,12 @@ void Connection::LookAtProgress() {
   handler->OnStalled();
 }
 
+bool Connection::IsUnheardFor(Duration time) const {
+  if (life_ != Life::kOpen) return false;
+  const std::optional<TcpState> state = ReadTcpState(io_->socket.native_handle());
+  return state && state->waits_for_answer && state->since_answer >= time;
+}
+
 bool Connection::IsShut() const {
   const std::lock_guard lock(mutex_);
   return outbox_shut_;

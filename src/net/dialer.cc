@@ -1,5 +1,7 @@
 #include "net/dialer.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -43,6 +45,9 @@ asio::awaitable<ErrorCode> Dialer::ConnectTo(Tcp::endpoint endpoint, Duration an
   const int opened =
       ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP);
   if (opened < 0) co_return ErrorCode(errno, boost::system::system_category());
+  if (segment_bytes_max_ != 0) {  // Before the SYN, which tells the other side.
+    ::setsockopt(opened, IPPROTO_TCP, TCP_MAXSEG, &segment_bytes_max_, sizeof(segment_bytes_max_));
+  }
   socket_ = Tcp::socket(*context_);
   ErrorCode unassigned;
   socket_.assign(endpoint.protocol(), opened, unassigned);

@@ -14,9 +14,12 @@ namespace ringfort::net {
 /// One dial. Of the thread of its io_context; outlives the coroutine.
 class Dialer {
  public:
-  /// Both outlive it.
-  Dialer(asio::io_context* context, Names* names)
-      : context_(context), names_(names), socket_(*context) {}
+  /// Both outlive it. `segment_bytes_max`: TCP_MAXSEG; 0 leaves it to the kernel.
+  Dialer(asio::io_context* context, Names* names, int segment_bytes_max = 0)
+      : context_(context),
+        names_(names),
+        segment_bytes_max_(segment_bytes_max),
+        socket_(*context) {}
 
   /// Tries the addresses that the name leads to, one after the other, each on a socket of its own
   /// and no longer than `answer_max`: the kernel would wait a second before it sends a SYN again,
@@ -35,6 +38,7 @@ class Dialer {
 
   asio::io_context* const context_;
   Names* const names_;
+  const int segment_bytes_max_;
   Tcp::socket socket_;
   /// Never fires: cancelled when the name is looked up, or the dial given up. Null: none waits.
   std::shared_ptr<asio::steady_timer> answered_;

@@ -11,6 +11,7 @@
 #include "net/connection.h"
 #include "net/event_loop.h"
 #include "net/handshake.h"
+#include "net/tcp_progress.h"
 #include "net/trust.h"
 
 namespace ringfort::net {
@@ -54,7 +55,7 @@ class PeerDial final : public Connection::Handler, public std::enable_shared_fro
   /// `owner` is told until Abandon().
   PeerDial(PeerDialOwner* owner, EventLoop* loop, env::DialNumber number, Target target);
 
-  void Start(ConnectionGroup* group, std::size_t outbox_bytes_max);
+  void Start(ConnectionGroup* group, std::size_t outbox_bytes_max, const StallsInARow& stalls);
   /// Closes the connection, drops what waits on it, and tells its owner nothing any more.
   void Abandon(Status why);
   /// We will not have this peer: says goodbye with `why`.

@@ -51,6 +51,7 @@ void PeerLane::Hurry() {
   const MonotonicTime now = loop_->Now();
   if (connecting_ != nullptr && now - connecting_->began_at() >= kSynUnderWay) {
     // Its SYN was lost while the way was cut.
+    stalls_.Clear();
     std::exchange(connecting_, nullptr)
         ->Abandon({Code::kUnavailable, "it is dialed anew, for the peer was heard"});
     Dial();
@@ -97,7 +98,7 @@ void PeerLane::Dial() {
 void PeerLane::Start(PeerDial::Target target, std::shared_ptr<PeerDial>* dial) {
   PeerDialOwner* const owner = this;
   *dial = std::make_shared<PeerDial>(owner, loop_, owner_->NextDial(node_), std::move(target));
-  (*dial)->Start(group_, outbox_bytes_max_);
+  (*dial)->Start(group_, outbox_bytes_max_, stalls_);
 }
 
 void PeerLane::DialAfter(Duration pause) {
@@ -162,11 +163,20 @@ void PeerLane::Adopt() {
   patient_turn_ = 0;
   rejected_ = false;
   reported_.clear();
+  const bool had_small_segments =
+      std::exchange(has_small_segments_, stalls_.segment_bytes_max() != 0);
+  if (has_small_segments_ && !had_small_segments) {
+    owner_->OnLaneEvent("connections to node " + std::to_string(node_.value()) + " at " +
+                        dial->address().ToString() +
+                        " stall again and again, though new ones get through: trying smaller "
+                        "packets (check the MTU of the way, and whether it loses packets)");
+  }
 }
 
 void PeerLane::OnDialStalled(PeerDial* dial) {
   const auto self = shared_from_this();
   if (dial == link_.get()) {
+    if (!suspect_) stalls_.Add(loop_->Now() - dial->answered_at());
     Suspect();
     return;
   }
@@ -175,6 +185,7 @@ void PeerLane::OnDialStalled(PeerDial* dial) {
   if (found == asked_.end()) return;
   const std::shared_ptr<PeerDial> lost = std::move(*found);
   asked_.erase(found);
+  stalls_.Clear();
   lost->Abandon({Code::kUnavailable, "the peer's machine does not acknowledge the hello"});
   Adopt();
   DialAfter(Duration(0));
@@ -183,6 +194,8 @@ void PeerLane::OnDialStalled(PeerDial* dial) {
 void PeerLane::OnDialEnded(PeerDial* dial, const CloseReason& reason) {
   const auto self = shared_from_this();
   const bool was_link = dial == link_.get();
+  // The peer closes the link that stalled once it has the new hello.
+  if (!was_link || !suspect_) stalls_.Clear();
   const std::shared_ptr<PeerDial> ended = was_link ? link_ : dial->shared_from_this();
   if (was_link) {
     link_ = nullptr;

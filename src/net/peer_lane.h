@@ -13,6 +13,7 @@
 #include "net/handshake.h"
 #include "net/peer_dial.h"
 #include "net/peer_places.h"
+#include "net/tcp_progress.h"
 
 namespace ringfort::net {
 
@@ -103,6 +104,9 @@ class PeerLane final : private PeerDialOwner, public std::enable_shared_from_thi
   std::shared_ptr<PeerDial> link_;
   /// It looks dead: another is to take its place.
   bool suspect_ = false;
+  StallsInARow stalls_;
+  /// Of the last connection that was adopted; said once.
+  bool has_small_segments_ = false;
   /// Its SYN is not answered yet.
   std::shared_ptr<PeerDial> connecting_;
   /// The same, beside a row of those: it waits as long as a far peer needs.

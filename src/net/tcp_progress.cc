@@ -14,6 +14,8 @@ namespace {
 /// busy one takes beside.
 constexpr Duration kAnswerMax = std::chrono::milliseconds(300);
 constexpr int kRoundTrips = 3;
+/// After so long without trouble, a way is taken to be good again.
+constexpr Duration kForgottenAfter = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -35,13 +37,21 @@ std::optional<TcpState> ReadTcpState(int socket) {
 }
 
 bool ProgressWatch::IsStalled(const TcpState& state, MonotonicTime now) {
+  if (patient_at_ == kNever) patient_at_ = now;
+  if (now - patient_at_ >= kForgottenAfter) patience_ = 1;
   if (!state.waits_for_answer) {
     waits_since_ = kNever;
     return false;
   }
   if (waits_since_ == kNever) waits_since_ = now;
   const MonotonicTime unheard_since = std::max(waits_since_, now - state.since_answer);
-  return now - unheard_since >= std::max(kAnswerMax, kRoundTrips * state.round_trip);
+  const Duration usual = std::max(kAnswerMax, kRoundTrips * state.round_trip);
+  if (now - unheard_since >= usual) patient_at_ = now;
+  return now - unheard_since >= patience_ * usual;
+}
+
+void StallsInARow::Add(Duration lasted) {
+  count_ = lasted >= kForgottenAfter ? 1 : std::min(count_ + 1, kCountMax);
 }
 
 }  // namespace ringfort::net

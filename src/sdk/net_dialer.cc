@@ -55,6 +55,10 @@ class NetDialer::Link {
     return channel_ == nullptr ? 0 : channel_->received_bytes();
   }
 
+  void BreakOffIfUnheardFor(Duration time) {
+    if (channel_ != nullptr) channel_->BreakOffIfUnheardFor(time);
+  }
+
   /// Nobody wants an answer any more.
   void Close() {
     pending_.TakeAll();
@@ -157,6 +161,7 @@ class NetDialer::Handle final : public client::Channel {
   }
   void Expect(NodeId node) override { link_->Expect(node); }
   [[nodiscard]] std::uint64_t received_bytes() const override { return link_->received_bytes(); }
+  void BreakOffIfUnheardFor(Duration time) override { link_->BreakOffIfUnheardFor(time); }
   bool Cancel(RequestId request) override { return link_->Cancel(request); }
 
  private:

@@ -155,6 +155,26 @@ class CutLinks : public testing::Test {
     return std::max(milliseconds(0), took - slowest_look);
   }
 
+  /// On the switch, or on that machine.
+  void Run(const std::string& command, std::uint32_t machine = 0) const {
+    std::string there;
+    if (machine != 0) {
+      for (const std::string& word : machines_->RunOn(machine)) there += word + " ";
+    }
+    ASSERT_EQ(std::system((there + command).c_str()), 0) << command;
+  }
+
+  /// To keys of nearly all shards, one after the other.
+  void PutAllWithin(seconds time, const std::string& value) {
+    const Clock::time_point start = Clock::now();
+    for (int i = 0; i < 48; ++i) {
+      const milliseconds left = std::max(milliseconds(1), time - SinceThen(start));
+      const auto put = (*client_)->Put("all-" + std::to_string(i), value, {.timeout = left});
+      ASSERT_TRUE(put.ok()) << put.status().ToString();
+    }
+    std::cout << "  all stored after " << SinceThen(start).count() << " ms" << std::endl;
+  }
+
   static milliseconds SinceThen(Clock::time_point then) {
     return std::chrono::duration_cast<milliseconds>(Clock::now() - then);
   }
@@ -196,6 +216,49 @@ TEST_F(CutLinks, NodesThatAreFarApartLinkAndAnswerReads) {
   const Result<Found> found = (*client_)->Get("far", {.timeout = seconds(20)});
   ASSERT_TRUE(found.ok()) << found.status().ToString();
   EXPECT_EQ(found->value, "away");
+}
+
+// The run: a tunnel drops full packets and tells nobody. Heartbeats passed, so the primaries
+// stayed, and committed nothing any more.
+TEST_F(CutLinks, LargeEntriesPassAWayWithAWrongMtu) {
+  for (std::uint32_t node = 1; node <= kNodes; ++node) {
+    Run("ip link set eth0 gso_max_segs 1", node);  // Or the switch would not see single packets.
+    const std::string port = "port" + std::to_string(node);
+    Run("nft 'add table netdev tunnel; add chain netdev tunnel " + port +
+        " { type filter hook ingress device " + port + " priority 0; }; add rule netdev tunnel " +
+        port + " ip daddr != " + SeparateMachines::AddressOf(254) + " ip length > 1280 drop'");
+  }
+  // One to each shard at once: the links learn side by side.
+  std::vector<std::jthread> first;
+  for (int i = 0; i < 16; ++i) {
+    first.emplace_back([this, i] {
+      static_cast<void>((*client_)->Put("all-" + std::to_string(i), std::string(5000, 'x')));
+    });
+  }
+  PutAllWithin(seconds(30), std::string(5000, 'x'));
+  EXPECT_TRUE(std::ranges::any_of(nodes_, [](const auto& node) {
+    return node->Output().find("check the MTU") != std::string::npos;
+  }));
+}
+
+// The run: the clients' NAT gateway is replaced. One that kept calling waited 15 s for TCP.
+TEST_F(CutLinks, ABusyClientLeavesConnectionsThatLeadNowhere) {
+  std::vector<std::jthread> callers;
+  for (std::uint32_t node = 1; node <= kNodes; ++node) {
+    for (int i = 0; i < 2; ++i) {
+      callers.emplace_back([this, node, i](const std::stop_token& stop) {
+        while (!stop.stop_requested()) {
+          static_cast<void>((*client_)->NodeStatus(node, {.timeout = milliseconds(300 + 70 * i)}));
+          std::this_thread::sleep_for(milliseconds(5));
+        }
+      });
+    }
+  }
+  const std::string address = SeparateMachines::AddressOf(253);
+  Run("ip address add " + address + " dev switch");
+  Run("ip route replace " + SeparateMachines::AddressOf(0) + "/24 dev switch src " + address);
+  machines_->Set({{1, 254}, {2, 254}, {3, 254}}, {.cut = true});
+  PutAllWithin(seconds(10), "value");
 }
 
 /// Takes five minutes: RINGFORT_LONG_CUTS=1 tests/integration_cut_links --gtest_filter='Long*'

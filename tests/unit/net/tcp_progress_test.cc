@@ -48,6 +48,37 @@ TEST(ProgressWatchTest, ALongWayTakesLonger) {
   EXPECT_TRUE(watch.IsStalled(Waiting(3s, 400ms), kStart + 1200ms));
 }
 
+// The run: 80 ms and 5 % loss. Each pause of TCP has a large entry begin anew on another
+// connection.
+TEST(ProgressWatchTest, IsPatientForAsLongAsThatIsNeeded) {
+  ProgressWatch watch(4);
+  MonotonicTime now = kStart;
+  const auto stalls_after = [&](Duration time) {
+    static_cast<void>(watch.IsStalled({}, now));
+    static_cast<void>(watch.IsStalled(Waiting(1h), now));
+    return watch.IsStalled(Waiting(1h), now += time);
+  };
+  for (int i = 0; i < 10; ++i, now += 30s) EXPECT_FALSE(stalls_after(1100ms));
+  EXPECT_TRUE(stalls_after(1200ms));
+  now += 1min;
+  EXPECT_TRUE(stalls_after(300ms));
+}
+
+TEST(StallsInARowTest, BringPatienceAndThenSmallSegments) {
+  StallsInARow stalls;
+  for (const int patience : {1, 2, 4}) {
+    EXPECT_EQ(stalls.patience(), patience);
+    EXPECT_EQ(stalls.segment_bytes_max(), 0);
+    stalls.Add(1s);
+  }
+  stalls.Add(1s);
+  EXPECT_EQ(stalls.patience(), 8);
+  EXPECT_EQ(stalls.segment_bytes_max(), 1024);
+  stalls.Add(1h);
+  EXPECT_EQ(stalls.patience(), 2);
+  EXPECT_EQ(stalls.segment_bytes_max(), 0);
+}
+
 TEST(TcpStateTest, TellsWhatASocketWaitsFor) {
   asio::io_context context;
   Tcp::acceptor acceptor(context, Tcp::endpoint(asio::ip::address_v4::loopback(), 0));
