@@ -78,6 +78,16 @@ class TimedTest(unittest.TestCase):
             self.assertIn("keys could not be read", failed.exception.stderr)
             self.assertLess(time.monotonic() - began, 60)  # A timeout for each batch of reads would be 200 s.
 
+    def test_a_stall_that_begins_in_the_warmup_is_counted(self):
+        with Cluster(shards=4) as cluster:
+            words = [BIN / "ringfort-bench", "put", "--keys=200", "--warmup=2s", "--seconds=1s", "--timeout=30s", "--format=json"]
+            with subprocess.Popen(words, env=cluster.env, stdout=subprocess.PIPE) as bench:
+                Until(lambda: subprocess.run([BIN / "ringfortctl", "get", "bench/1"], env=cluster.env, capture_output=True,
+                                             check=False).returncode == 0, "nothing was put")
+                with cluster.Frozen():
+                    time.sleep(3)
+                self.assertGreater(json.loads(bench.communicate()[0])["max_us"], 2.5e6)
+
 
 class BenchTest(unittest.TestCase):
     def test_a_key_that_it_has_loaded_and_that_is_gone_is_wrong(self):
@@ -117,16 +127,6 @@ class BenchTest(unittest.TestCase):
                 with self.assertRaises(subprocess.CalledProcessError) as failed:
                     cluster.Bench(*words)
                 self.assertIn(why, failed.exception.stderr)
-
-    def test_a_stall_that_begins_in_the_warmup_is_counted(self):
-        with Cluster(shards=4) as cluster:
-            words = [BIN / "ringfort-bench", "put", "--keys=200", "--warmup=2s", "--seconds=1s", "--timeout=30s", "--format=json"]
-            with subprocess.Popen(words, env=cluster.env, stdout=subprocess.PIPE) as bench:
-                Until(lambda: subprocess.run([BIN / "ringfortctl", "get", "bench/1"], env=cluster.env, capture_output=True,
-                                             check=False).returncode == 0, "nothing was put")
-                with cluster.Frozen():
-                    time.sleep(3)
-                self.assertGreater(json.loads(bench.communicate()[0])["max_us"], 2.5e6)
 
     def test_a_frozen_client_was_at_work(self):
         with Cluster(shards=4, secure=True) as cluster, floods.Frozen(cluster, cluster.Client("greedy"), "get"):

@@ -443,6 +443,7 @@ TEST_F(ListenerTest, SilentConnectionsKeepNobodyOut) {
   }
   // Or those that still wait to be accepted would push out a client that is slow with its hello.
   EXPECT_TRUE(Reaches(listener_->counters().accepted, 40));
+  for (EventLoop* loop : {&first_, &second_}) RunOn(loop, [] {});
   EXPECT_TRUE(Reaches(listener_->counters().open_connections, 4));
   Client();
   EXPECT_FALSE(silent.front()->IsOpen());

@@ -540,8 +540,8 @@ TEST(PeerLinksTest, AConnectionThatGetsNoHelloIsKeptWithOneMoreASecond) {
 TEST(PeerLinksTest, HellosOfThePeerReplaceAnOwnOneOnceASecond) {
   TestNode one(1, 1);
   FakePeer peer;
-  one.Know(2, peer.port());
   const auto first_at = Clock();
+  one.Know(2, peer.port());
   for (int lane = 0; lane < 2; ++lane) peer.TakeHello();
   for (std::uint64_t dial = 1; dial <= 3; ++dial) {
     std::this_thread::sleep_for(std::chrono::milliseconds(120));

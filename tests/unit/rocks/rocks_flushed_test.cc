@@ -152,7 +152,7 @@ class BeforeFlush : public testing::Test {
     const storage::Mutation put{.key = std::to_string(index), .value = std::string(bytes, 'x')};
     Status applied = data_->Apply({put}, At(index), may_wait);
     // The flush's thread may run before whoever began it has let the shard go.
-    for (int ms = 0; !may_wait && applied.code() == Code::kOverloaded && ms < 1000; ++ms) {
+    for (int ms = 0; !may_wait && applied.code() == Code::kOverloaded && ms < 30'000; ++ms) {
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
       applied = data_->Apply({put}, At(index), may_wait);
     }

@@ -212,17 +212,19 @@ TEST_F(WalTest, ASpareWhoseNameCannotBeSyncedTakesNoRoom) {
   }
 }
 
+void AwaitSpare(const std::string& dir) {
+  for (;; std::this_thread::yield()) {
+    for (const auto& file : std::filesystem::directory_iterator(dir)) {
+      if (file.path().filename().string().starts_with(kSparePrefix)) return;
+    }
+  }
+}
+
 // Connections that say nothing had taken them all, and the node ended at its next segment.
 TEST_F(WalTest, TheNextSegmentNeedsNoDescriptor) {
   Open();
   ASSERT_TRUE(Append(1).ok());
-  const auto has_spare = [this] {
-    for (const auto& file : std::filesystem::directory_iterator(dir_)) {
-      if (file.path().filename().string().starts_with(kSparePrefix)) return true;
-    }
-    return false;
-  };
-  while (!has_spare()) std::this_thread::yield();
+  AwaitSpare(dir_);
   rlimit before{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   const int lowest = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -243,6 +245,7 @@ TEST_F(WalTest, TheSyncsOfANewSegmentAreNoStall) {
   using std::chrono::milliseconds;
   Open();
   ASSERT_TRUE(Append(1, 40'000).ok());
+  AwaitSpare(dir_);
   disk_.sync_time = milliseconds(400);
   auto appended = std::async(std::launch::async, [this] { return Append(2, 40'000); });
   Duration longest{0};
