@@ -34,9 +34,10 @@ std::set<std::size_t> AllowedCpus() {
 }
 
 Result<LoopPlan> PlanLoops(std::size_t io_threads, const std::vector<std::string>& loop_cpus,
-                           const std::set<std::size_t>& allowed) {
+                           const std::set<std::size_t>& allowed, std::uint64_t quota) {
   if (loop_cpus.empty()) {
-    const std::size_t half = std::clamp<std::size_t>(allowed.size() / 2, 1, kLoopsMax);
+    const std::size_t usable = std::min<std::uint64_t>(allowed.size(), quota);
+    const std::size_t half = std::clamp<std::size_t>(usable / 2, 1, kLoopsMax);
     return LoopPlan{io_threads != 0 ? io_threads : half, {}};
   }
   const std::string count = "it names " + std::to_string(loop_cpus.size()) + " processor(s)";

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "ringfort/status.h"
+#include "server/control_group.h"
 
 namespace ringfort::server {
 
@@ -24,8 +26,10 @@ struct LoopPlan {
 std::set<std::size_t> AllowedCpus();
 
 /// Of --io_threads, at most kLoopsMax, and the items of --loop_cpus. kInvalidArgument where an item
-/// is none of `allowed`, or the two do not agree. Pure.
+/// is none of `allowed`, or the two do not agree. `quota`: the time of so many processors is all
+/// that the process gets; more loops would use it up early in each period, and all wait for the
+/// next. Pure.
 Result<LoopPlan> PlanLoops(std::size_t io_threads, const std::vector<std::string>& loop_cpus,
-                           const std::set<std::size_t>& allowed);
+                           const std::set<std::size_t>& allowed, std::uint64_t quota = kUnlimited);
 
 }  // namespace ringfort::server

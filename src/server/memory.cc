@@ -2,21 +2,14 @@
 
 #include <algorithm>
 #include <fstream>
-#include <limits>
 #include <sstream>
+
+#include "server/control_group.h"
 
 namespace ringfort::server {
 namespace {
 
 constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
-constexpr std::uint64_t kUnknown = std::numeric_limits<std::uint64_t>::max();
-
-/// The number that the file begins with; kUnknown where there is none, as for "max".
-std::uint64_t ReadNumber(const std::string& path) {
-  std::ifstream file(path);
-  std::uint64_t number = 0;
-  return file >> number ? number : kUnknown;
-}
 
 std::uint64_t MachineMemory(const std::string& root) {
   std::ifstream file(root + "/proc/meminfo");
@@ -26,46 +19,14 @@ std::uint64_t MachineMemory(const std::string& root) {
     std::uint64_t kib = 0;
     if (words >> name >> kib && name == "MemTotal:") return kib << 10;
   }
-  return kUnknown;
-}
-
-/// The least limit on the way from the process's control group up to the root of its hierarchy.
-std::uint64_t LimitOnTheWay(const std::string& mount, std::string group, const std::string& file) {
-  std::uint64_t least = kUnknown;
-  while (true) {
-    least = std::min(least, ReadNumber(mount + group + "/" + file));
-    const std::size_t slash = group.rfind('/');
-    if (slash == std::string::npos) return least;
-    group.resize(slash);
-  }
-}
-
-/// Of either version of control groups (cgroups(7)): lines "ID:CONTROLLERS:PATH", with no
-/// controllers in version 2.
-std::uint64_t GroupMemory(const std::string& root) {
-  std::uint64_t least = kUnknown;
-  std::ifstream file(root + "/proc/self/cgroup");
-  for (std::string line; std::getline(file, line);) {
-    const std::size_t first = line.find(':');
-    const std::size_t second = line.find(':', first + 1);
-    if (first == std::string::npos || second == std::string::npos) continue;
-    const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
-    const std::string group = line.substr(second + 1);
-    if (controllers == ",,") {
-      least = std::min(least, LimitOnTheWay(root + "/sys/fs/cgroup", group, "memory.max"));
-    } else if (controllers.find(",memory,") != std::string::npos) {
-      least = std::min(
-          least, LimitOnTheWay(root + "/sys/fs/cgroup/memory", group, "memory.limit_in_bytes"));
-    }
-  }
-  return least;
+  return kUnlimited;
 }
 
 }  // namespace
 
 std::uint64_t UsableMemory(const std::string& root) {
   const std::uint64_t usable = std::min(MachineMemory(root), GroupMemory(root));
-  return usable == kUnknown ? 1024 * kMiB : usable;
+  return usable == kUnlimited ? 1024 * kMiB : usable;
 }
 
 Result<MemoryShares> DivideMemory(std::uint64_t total, std::uint64_t cache,

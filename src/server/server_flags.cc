@@ -99,7 +99,7 @@ DEFINE_string(
     "clocks a hypervisor may stop)");
 DEFINE_uint32(io_threads, 0,
               "event loops, 1 to 64; 0: as many as --loop_cpus names, else half of the processors "
-              "that it may use");
+              "that it may use, or of its control group's quota");
 DEFINE_string(loop_cpus, "",
               "N,...: pins each event loop to a processor, by its number from 0 on; none: the "
               "kernel chooses. For processors that no other program keeps busy");
@@ -374,7 +374,8 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   if (!via.ok()) return via.status();
   const auto memory = ShareMemory();
   if (!memory.ok()) return memory.status();
-  const auto loops = PlanLoops(FLAGS_io_threads, SplitList(FLAGS_loop_cpus), AllowedCpus());
+  const auto loops =
+      PlanLoops(FLAGS_io_threads, SplitList(FLAGS_loop_cpus), AllowedCpus(), GroupProcessors());
   if (!loops.ok()) return loops.status();
   ServerFlags flags;
   if (FLAGS_durability == "relaxed") {

@@ -18,6 +18,8 @@ TEST(LoopPlan, HasHalfOfTheAllowedProcessorsWithinItsBounds) {
   while (many.size() < 256) many.insert(many.size());
   EXPECT_EQ(PlanLoops(0, {}, many)->count, kLoopsMax);
   EXPECT_TRUE(PlanLoops(0, {}, many)->cpus.empty());
+  EXPECT_EQ(PlanLoops(0, {}, many, /*quota=*/4)->count, 2U);
+  EXPECT_EQ(PlanLoops(8, {}, many, /*quota=*/4)->count, 8U);
 }
 
 TEST(LoopPlan, HasALoopForEachProcessorThatIsNamed) {

@@ -8,12 +8,14 @@
 #include <filesystem>
 #include <fstream>
 
+#include "server/control_group.h"
+
 namespace ringfort::server {
 namespace {
 
 constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
 
-/// A machine's /proc and /sys, as far as they tell of memory.
+/// A machine's /proc and /sys, as far as they tell of limits.
 class Machine : public testing::Test {
  protected:
   Machine() { Write("/proc/meminfo", "MemTotal:       8388608 kB\nMemFree: 1 kB\n"); }
@@ -47,6 +49,21 @@ TEST_F(Machine, ControlGroupsOfTheFirstVersionHoldToo) {
   Write("/sys/fs/cgroup/memory/b/memory.limit_in_bytes", "1073741824\n");
   Write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
   EXPECT_EQ(UsableMemory(root_), 1024 * kMiB);
+}
+
+// The run: a container with the time of 2 processors, on a machine with 128, had 64 event loops.
+TEST_F(Machine, TheQuotaOfProcessorTimeIsRoundedUp) {
+  Write("/proc/self/cgroup", "0::/pod/container\n");
+  Write("/sys/fs/cgroup/pod/container/cpu.max", "max 100000\n");
+  EXPECT_EQ(GroupProcessors(root_), kUnlimited);
+  Write("/sys/fs/cgroup/pod/cpu.max", "250000 100000\n");
+  EXPECT_EQ(GroupProcessors(root_), 3U);
+  Write("/proc/self/cgroup", "6:cpuset:/b\n5:cpu,cpuacct:/a\n");
+  Write("/sys/fs/cgroup/cpu/a/cpu.cfs_period_us", "100000\n");
+  Write("/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "-1\n");
+  EXPECT_EQ(GroupProcessors(root_), kUnlimited);
+  Write("/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "200000\n");
+  EXPECT_EQ(GroupProcessors(root_), 2U);
 }
 
 TEST(MemoryShares, TogetherAreLessThanTheWhole) {
