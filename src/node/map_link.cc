@@ -122,12 +122,15 @@ void MapLink::AskAround() {
 }
 
 void MapLink::SendTo(NodeId to) {
-  proto::PeerMessage answer;
-  proto::ClusterMap map;
-  wire::EncodeWholeMap(*map_.Get(), &map);
-  answer.mutable_map_answer()->set_map(map.SerializeAsString());
+  if (answer_.empty()) {
+    proto::PeerMessage answer;
+    proto::ClusterMap map;
+    wire::EncodeWholeMap(*map_.Get(), &map);
+    answer.mutable_map_answer()->set_map(map.SerializeAsString());
+    answer_ = answer.SerializeAsString();
+  }
   // Its other lane may be up later.
-  services_->transport->Send(to, env::Lane::kLiveness, answer.SerializeAsString());
+  services_->transport->Send(to, env::Lane::kLiveness, answer_);
 }
 
 void MapLink::TellIfRemoved(NodeId node, const std::string& address) {
@@ -275,6 +278,7 @@ void MapLink::Take(const ring::ClusterMap& heard, NodeId said_by) {
   // A meta group that was begun anew may not know of the last raise [release.level-stays].
   const ring::ClusterMap map = ring::Newest(*before, heard);
   map_.Set(map);
+  answer_.clear();
   EndIfReplaced(map);
   peers_->moved().OnMap(*before, map);
   if (map.feature_level > level_.load()) {

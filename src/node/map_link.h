@@ -131,6 +131,8 @@ class MapLink {
   Owner* const owner_;
 
   MapHolder map_;
+  /// The message with that map, once one was sent: all nodes ask for a new map at the same moment.
+  std::string answer_;
   std::atomic<FeatureLevel> level_{FeatureLevel()};
   bool saving_ = false;
   bool stopped_ = false;
