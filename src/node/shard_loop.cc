@@ -162,8 +162,8 @@ void ShardLoop::Add(std::shared_ptr<replica::Replica> replica) {
   RF_CHECK(slot.replica == nullptr) << "shard " << shard << " has two replicas";
   slot.replica = std::move(replica);
   slot.promises.clear();
-  slot.heartbeats.clear();
-  slot.refreshed = {};
+  slot.heartbeats = {};
+  slot.promises_heard = slot.heartbeats_heard = 0;
   Activate(&slot);
 }
 
@@ -388,27 +388,35 @@ bool ShardLoop::Counts(Given* given, const LedShardsPtr& led, const LedShardsPtr
   return given->counts;
 }
 
+// By the shard's members, not by the node's peers: those may be hundreds.
 void ShardLoop::Refresh(Slot* slot) {
   replica::Replica& replica = *slot->replica;
-  const std::pair fresh(heard_, replica.raft().role() == raft::Role::kPrimary);
-  if (std::exchange(slot->refreshed, fresh) == fresh) return;
+  const raft::Raft& raft = replica.raft();
+  const bool leads = raft.role() == raft::Role::kPrimary;
+  const std::uint64_t before =
+      std::exchange(leads ? slot->promises_heard : slot->heartbeats_heard, heard_);
+  if (before == heard_) return;
   const ShardId shard = replica.shard();
-  const Term term = replica.raft().term();
-  for (auto& [node, peer] : peers_) {
-    if (replica.raft().role() == raft::Role::kPrimary) {
-      Given& given = slot->promises[node];
-      if (peer.acknowledged.led == nullptr || given.at >= peer.acknowledged_at) continue;
-      given.at = peer.acknowledged_at;
-      if (!Counts(&given, peer.acknowledged.led, peer.acknowledged.named, shard, term)) continue;
-      replica.OnPromise(peer.identity, term, peer.acknowledged.sent_at, peer.acknowledged_at);
-    } else {
-      Given& given = slot->heartbeats[node];
-      if (peer.led == nullptr || given.at >= peer.heartbeat_at) continue;
-      given.at = peer.heartbeat_at;
-      if (!Counts(&given, peer.led, peer.named, shard, term)) continue;
+  const Term term = raft.term();
+  if (!leads) {
+    const auto found = peers_.find(replica.NodeOf(raft.primary()));
+    if (found == peers_.end()) return;
+    const auto& [node, peer] = *found;
+    if (peer.led != nullptr && peer.heartbeat_as > before &&
+        Counts(&slot->heartbeats, peer.led, peer.named, shard, term)) {
       replica.OnHeartbeat(node, term, peer.heartbeat_at);
     }
+    return;
   }
+  raft::ForEachMember(raft.members(), [&](const raft::Member& member) {
+    const auto found = peers_.find(member.node);
+    if (found == peers_.end() || found->second.acknowledged_as <= before) return;
+    const Peer& peer = found->second;
+    const Acknowledged& acknowledged = peer.acknowledged;
+    if (Counts(&slot->promises[member.node], acknowledged.led, acknowledged.named, shard, term)) {
+      replica.OnPromise(peer.identity, term, acknowledged.sent_at, peer.acknowledged_at);
+    }
+  });
 }
 
 void ShardLoop::OnHeartbeat(NodeId from, LedShardsPtr led, LedShardsPtr named) {
@@ -416,7 +424,7 @@ void ShardLoop::OnHeartbeat(NodeId from, LedShardsPtr led, LedShardsPtr named) {
   peer.led = std::move(led);
   peer.named = std::move(named);
   peer.heartbeat_at = Now();
-  ++heard_;
+  peer.heartbeat_as = ++heard_;
 }
 
 void ShardLoop::OnUnlisted(NodeId from, const LedShards& unlisted) {
@@ -433,7 +441,7 @@ void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, Acknowledged ackno
   peer.identity = from;
   peer.acknowledged = std::move(acknowledged);
   peer.acknowledged_at = now;
-  ++heard_;
+  peer.acknowledged_as = ++heard_;
   const LedShards& led = *peer.acknowledged.led;
   for (std::size_t i = 0; i < peer.acknowledged.named->size(); ++i) {
     const auto [shard, term] = (*peer.acknowledged.named)[i];

@@ -232,13 +232,12 @@ class ShardLoop final : public replica::Host {
   void OnFatal(const Status& status) override { services_.on_fatal(status); }
 
  private:
-  /// What heartbeats told of a shard and a peer, as far as the replica was given it.
+  /// Whether these lists count for a shard in that term: kept, for they seldom change.
   struct Given {
     LedShardsPtr led;
     LedShardsPtr named;
     Term term;
     bool counts = false;
-    MonotonicTime at = kNever;
   };
   struct Slot {
     /// Null once removed; the slot stays, for timers may still name it.
@@ -249,14 +248,19 @@ class ShardLoop final : public replica::Host {
     bool active = false;
     /// The earliest timer set for it.
     MonotonicTime wake_at = kForever;
-    /// `heard_` when it was last refreshed, and whether it led then.
-    std::pair<std::uint64_t, bool> refreshed = {};
-    /// By peer: as its primary, and as its follower.
+    /// `heard_` when it was last refreshed as a primary, and in another role. Nothing older is
+    /// given to it: its times would go back.
+    std::uint64_t promises_heard = 0;
+    std::uint64_t heartbeats_heard = 0;
+    /// Of its followers' nodes, and of its primary's.
     std::map<NodeId, Given> promises;
-    std::map<NodeId, Given> heartbeats;
+    Given heartbeats;
   };
   struct Peer {
     env::PeerIdentity identity;
+    /// `heard_` with its newest acknowledgement, and with its newest heartbeat.
+    std::uint64_t acknowledged_as = 0;
+    std::uint64_t heartbeat_as = 0;
     Acknowledged acknowledged;
     MonotonicTime acknowledged_at = kNever;
     LedShardsPtr led;
