@@ -43,7 +43,7 @@ void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, 
     large_latency_ = took;
     large_answered_at_ = now;
   }
-  if (way == Way::kLog) shortest_logged_.Note(took, now);
+  if (way == Way::kLog) NoteLogged(took, now);
   shortest_.Note(took, now);
   if (IsSlow(took, way)) return Congested(sent_at, now);
   if (IsSlowForItsSize(bytes, took, way)) return Shrink(sent_at, now, /*requests_too=*/false);
@@ -63,6 +63,26 @@ void Window::Shortest::Note(Duration took, MonotonicTime now) {
     half_minute_began_ = now;
   }
   current_ = std::min(current_, took);
+}
+
+bool Window::Shortest::IsOld(MonotonicTime now) const {
+  return half_minute_began_ < now - 2 * kBelieved;
+}
+
+void Window::NoteLogged(Duration took, MonotonicTime now) {
+  shortest_logged_.Note(took, now);
+  if (requests_ <= 1 || (requests_ <= tuning_->requests_least && bytes_ <= tuning_->bytes_least)) {
+    shortest_logged_alone_.Note(took, now);
+  }
+}
+
+Duration Window::RoundTrip(Way way) const {
+  const Duration logged = shortest_logged_.get();
+  if (way == Way::kNode || logged == Duration::max()) return shortest_.get();
+  // A write may wait for the sync that is under way, and then for its own. Not twice `logged`:
+  // under steady load that has a queue in it, which would grow with each half minute.
+  const Duration alone = shortest_logged_alone_.get();
+  return alone == Duration::max() ? logged : logged + std::min(logged, alone);
 }
 
 bool Window::IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const {
@@ -104,6 +124,7 @@ Duration Window::Allowance(Way way) const {
 
 Duration Window::AllowanceFor(std::size_t bytes, std::uint32_t unanswered, MonotonicTime sent_at,
                               Way way) const {
+  if (shortest_logged_.IsOld(sent_at)) way = Way::kNode;
   if (bytes < tuning_->large_bytes) return Allowance(way);
   const Duration grown =
       Allowance(way) * (1 << (2 * std::min(unanswered, 3U)));  // 1, 4, 16, 64 times.

@@ -40,7 +40,8 @@ class Window {
   /// A request sent at `sent_at` was answered without trouble. Before its Ended().
   void Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way = Way::kNode);
   /// A write that was sent more than once was answered so long after its first try.
-  void Repeated(Duration took, MonotonicTime now) { shortest_logged_.Note(took, now); }
+  /// Before its Ended().
+  void Repeated(Duration took, MonotonicTime now) { NoteLogged(took, now); }
   /// A request sent at `sent_at` was refused as too much, or had no answer in time.
   void Congested(MonotonicTime sent_at, MonotonicTime now);
 
@@ -69,6 +70,8 @@ class Window {
     void Note(Duration took, MonotonicTime now);
     /// Duration::max() while nothing was answered.
     [[nodiscard]] Duration get() const { return std::min(current_, previous_); }
+    /// Nothing was noted for a long time.
+    [[nodiscard]] bool IsOld(MonotonicTime now) const;
 
    private:
     Duration current_ = Duration::max();
@@ -76,11 +79,9 @@ class Window {
     MonotonicTime half_minute_began_ = kNever;
   };
 
-  /// Without a queue. A write may still wait for the sync that is under way, and then for its own.
-  [[nodiscard]] Duration RoundTrip(Way way) const {
-    const Duration logged = shortest_logged_.get();
-    return way == Way::kLog && logged != Duration::max() ? 2 * logged : shortest_.get();
-  }
+  void NoteLogged(Duration took, MonotonicTime now);
+  /// Without a queue; Duration::max() while nothing was answered.
+  [[nodiscard]] Duration RoundTrip(Way way) const;
   /// So long that others must have stood before it.
   [[nodiscard]] bool IsSlow(Duration took, Way way) const {
     return RoundTrip(way) != Duration::max() && took > RoundTrip(way) + tuning_->delay_max;
@@ -105,9 +106,11 @@ class Window {
   /// The same of the last large one, for half a minute after `large_answered_at_`.
   Duration large_latency_{0};
   MonotonicTime large_answered_at_ = kNever;
-  /// Of all answers, and of those that have waited for the log.
+  /// Of all answers; of those that have waited for the log; and of these while little was on its
+  /// way.
   Shortest shortest_;
   Shortest shortest_logged_;
+  Shortest shortest_logged_alone_;
   MonotonicTime shrunk_at_ = kNever;
 };
 

@@ -3,6 +3,8 @@
 
 #include <gmock/gmock.h>
 
+#include <deque>
+
 #include "tests/unit/client/client_fixture.h"
 
 namespace ringfort::client {
@@ -61,6 +63,28 @@ TEST_F(WindowTest, AWriteThatWaitsForTheSyncBeforeItsOwnIsNotTakenForAQueue) {
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_most);
   for (int i = 0; i < 32; ++i) Round(100, 690ms, Window::Way::kLog);
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_least);
+}
+
+// Each half minute the shortest time is one that has waited in the queue of the half minute before.
+TEST_F(WindowTest, WritesThatNeverPauseFormNoLongerAndLongerQueue) {
+  Round(100, 1ms, Window::Way::kLog);
+  const MonotonicTime end = now_ + 10min;
+  std::deque<MonotonicTime> sent_at;
+  for (; now_ < end; now_ += 1ms) {  // The node takes one each time.
+    for (; window_.HasRoom(100); sent_at.push_back(now_)) window_.Sent(100);
+    window_.UsedUp();
+    window_.Quick(100, sent_at.front(), now_, Window::Way::kLog);
+    window_.Ended(100);
+    sent_at.pop_front();
+  }
+  EXPECT_LT(sent_at.size(), 500U);
+}
+
+TEST_F(WindowTest, ASlowWriteOfLongAgoDelaysNoFailover) {
+  Round(100, 0s);
+  window_.Repeated(1s, now_);
+  EXPECT_EQ(window_.AllowanceFor(100, 0, now_, Window::Way::kLog), 2s);
+  EXPECT_EQ(window_.AllowanceFor(100, 0, now_ + 61s, Window::Way::kLog), 0s);
 }
 
 // The run: 64 puts of 1 MB are always on their way, and each get of another client waits 150 ms.
