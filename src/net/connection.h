@@ -189,7 +189,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] std::uint64_t taken_bytes() const;
   /// How many bytes were read. On the loop.
   [[nodiscard]] std::uint64_t received_bytes() const { return frames_.received_bytes(); }
-  /// Bytes wait, and the other machine has acknowledged nothing for so long. On the loop.
+  /// TCP sends again, and the other machine has acknowledged nothing for so long. On the loop.
   [[nodiscard]] bool IsUnheardFor(Duration time) const;
   /// How many bytes the socket has yet to take. Thread-safe.
   [[nodiscard]] std::uint64_t waiting_bytes() const;

@@ -171,7 +171,7 @@ void Connection::LookAtProgress() {
 bool Connection::IsUnheardFor(Duration time) const {
   if (life_ != Life::kOpen) return false;
   const std::optional<TcpState> state = ReadTcpState(io_->socket.native_handle());
-  return state && state->waits_for_answer && state->since_answer >= time;
+  return state && state->has_asked_again && state->since_answer >= time;
 }
 
 bool Connection::IsShut() const {

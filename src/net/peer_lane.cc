@@ -70,6 +70,8 @@ void PeerLane::Hurry() {
 
 void PeerLane::Redial() {
   if (link_ == nullptr || loop_->Now() - link_->answered_at() < kOneMoreAfter) return;
+  // Heartbeats are missed sooner than a patient watch finds the stall.
+  if (link_->connection()->IsUnheardFor(kDialPauseMax)) return OnDialStalled(link_.get());
   Suspect();
 }
 

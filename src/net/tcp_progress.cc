@@ -33,6 +33,7 @@ std::optional<TcpState> ReadTcpState(int socket) {
   state.has_bytes = state.waits_for_answer || info.tcpi_notsent_bytes > 0;
   state.since_answer = std::chrono::milliseconds(info.tcpi_last_ack_recv);
   state.round_trip = std::chrono::microseconds(info.tcpi_rtt);
+  state.has_asked_again = info.tcpi_retransmits > 0 || info.tcpi_probes > 1;
   return state;
 }
 

@@ -17,6 +17,8 @@ struct TcpState {
   /// Since an acknowledgement came, of anything.
   Duration since_answer{0};
   Duration round_trip{0};
+  /// What it waits for was sent more than once.
+  bool has_asked_again = false;
 };
 
 /// None: the socket is no TCP socket that is connected.

@@ -49,7 +49,7 @@ class CutLinks : public testing::Test {
     const std::string dir = dir_.path().string();
     machines_ = std::make_unique<SeparateMachines>(kNodes, dir);
     std::ofstream config(dir + "/cluster.textproto");
-    config << "cluster_name: \"cut\"\nshards: 16\n";
+    config << "cluster_name: \"cut\"\nshards: " << shards_ << "\n";
     for (std::uint32_t node = 1; node <= kNodes; ++node) {
       config << "nodes { id: " << node << " address: \"" << AddressOf(node) << "\" zone: \"z"
              << node << "\" }\n";
@@ -164,7 +164,7 @@ class CutLinks : public testing::Test {
     ASSERT_EQ(std::system((there + command).c_str()), 0) << command;
   }
 
-  /// To keys of nearly all shards, one after the other.
+  /// To many shards, one after the other.
   void PutAllWithin(seconds time, const std::string& value) {
     const Clock::time_point start = Clock::now();
     for (int i = 0; i < 48; ++i) {
@@ -192,6 +192,7 @@ class CutLinks : public testing::Test {
     }
   }
 
+  std::uint32_t shards_ = 16;
   ScratchDir dir_;
   std::unique_ptr<SeparateMachines> machines_;
   std::vector<std::unique_ptr<Process>> nodes_;
@@ -218,9 +219,15 @@ TEST_F(CutLinks, NodesThatAreFarApartLinkAndAnswerReads) {
   EXPECT_EQ(found->value, "away");
 }
 
+/// The list of those that a node leads does not fit into a packet.
+class CutLinksOfManyShards : public CutLinks {
+ protected:
+  CutLinksOfManyShards() { shards_ = 1024; }
+};
+
 // The run: a tunnel drops full packets and tells nobody. Heartbeats passed, so the primaries
 // stayed, and committed nothing any more.
-TEST_F(CutLinks, LargeEntriesPassAWayWithAWrongMtu) {
+TEST_F(CutLinksOfManyShards, LargeMessagesPassAWayWithAWrongMtu) {
   for (std::uint32_t node = 1; node <= kNodes; ++node) {
     Run("ip link set eth0 gso_max_segs 1", node);  // Or the switch would not see single packets.
     const std::string port = "port" + std::to_string(node);
@@ -228,7 +235,8 @@ TEST_F(CutLinks, LargeEntriesPassAWayWithAWrongMtu) {
         " { type filter hook ingress device " + port + " priority 0; }; add rule netdev tunnel " +
         port + " ip daddr != " + SeparateMachines::AddressOf(254) + " ip length > 1280 drop'");
   }
-  // One to each shard at once: the links learn side by side.
+  for (std::uint32_t node = 1; node <= kNodes; ++node) machines_->Reset(node, node % kNodes + 1);
+  // Many at once: the links learn side by side.
   std::vector<std::jthread> first;
   for (int i = 0; i < 16; ++i) {
     first.emplace_back([this, i] {
@@ -236,6 +244,13 @@ TEST_F(CutLinks, LargeEntriesPassAWayWithAWrongMtu) {
     });
   }
   PutAllWithin(seconds(30), std::string(5000, 'x'));
+  const auto dials = [this] { return (*CountersOf(1))["connections_accepted"]; };
+  const auto rests = [&] {
+    const std::uint64_t before = dials();
+    std::this_thread::sleep_for(milliseconds(1500));  // Longer than a link lasts that is of no use.
+    return dials() == before;
+  };
+  EXPECT_TRUE(Eventually(seconds(30), rests));
   EXPECT_TRUE(std::ranges::any_of(nodes_, [](const auto& node) {
     return node->Output().find("check the MTU") != std::string::npos;
   }));
