@@ -20,6 +20,8 @@ namespace {
 
 /// The longest single wait, so that no sum of times can overflow.
 constexpr Duration kWaitMax = std::chrono::hours(1);
+/// Two readings of the clocks differ by less.
+constexpr Duration kSuspendMin = std::chrono::milliseconds(10);
 /// Of PostAfterOthers (decision 0033).
 constexpr int kYields = 6;
 constexpr Duration kYieldMax = std::chrono::milliseconds(2);
@@ -87,8 +89,13 @@ MonotonicTime EventLoop::Now() const {
 env::TimerId EventLoop::RunAt(MonotonicTime when, env::Task task) {
   const env::TimerId id = ++last_timer_;
   timers_.emplace(id, due_.emplace(when, std::make_pair(id, std::move(task))));
-  if (when < wake_at_) Arm();
+  if (when < wake_at_ || WakesAfter(when)) Arm();
   return id;
+}
+
+bool EventLoop::WakesAfter(MonotonicTime when) const {
+  const Duration left = wake_.expiry() - asio::steady_timer::clock_type::now();
+  return left > kSuspendMin && when < Now() + left - kSuspendMin;
 }
 
 void EventLoop::Cancel(env::TimerId timer) {

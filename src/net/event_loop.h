@@ -19,7 +19,7 @@ namespace ringfort::net {
 /// Stop().
 ///
 /// Timers count what CLOCK_BOOTTIME shows and wake by CLOCK_MONOTONIC: over a suspend of the
-/// machine they fire late by up to what was left to wait, never early.
+/// machine those that were set before it fire late by up to what was left to wait, never early.
 ///
 /// Services that own sockets on the loop (Listener, PeerLinks, ConnectionGroup) are ended first.
 class EventLoop final : public env::Loop {
@@ -71,6 +71,8 @@ class EventLoop final : public env::Loop {
 
   /// Makes the one timer of the io_context fire when the earliest of `due_` is due.
   void Arm();
+  /// Though `when` is not before wake_at_: the machine was suspended.
+  [[nodiscard]] bool WakesAfter(MonotonicTime when) const;
   void RunDueTimers();
   /// Gives the processor away so many times, but not after `until`; the loop turns in between.
   void YieldThenRun(int yields, MonotonicTime until, env::Task task);

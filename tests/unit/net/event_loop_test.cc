@@ -2,7 +2,9 @@
 #include "net/event_loop.h"
 
 #include <gtest/gtest.h>
+#include <time.h>
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -10,6 +12,22 @@
 #include "net/blocking_pool.h"
 #include "net/clocks.h"
 #include "tests/unit/net/loopback.h"
+
+namespace {
+
+/// For so long the machine seems to have been suspended.
+std::atomic<int> suspended_s{0};
+
+}  // namespace
+
+// NOLINTBEGIN: the names are the linker's (--wrap)
+extern "C" int __real_clock_gettime(clockid_t clock, timespec* time);
+extern "C" int __wrap_clock_gettime(clockid_t clock, timespec* time) {
+  const int result = __real_clock_gettime(clock, time);
+  if (clock == CLOCK_BOOTTIME) time->tv_sec += suspended_s;
+  return result;
+}
+// NOLINTEND
 
 namespace ringfort::net {
 namespace {
@@ -24,6 +42,20 @@ TEST(EventLoopTest, RunsTasksOfOneThreadInOrder) {
   EXPECT_FALSE(loop.on_thread());
   ASSERT_EQ(ran.size(), 1000U);
   for (int i = 0; i < 1000; ++i) EXPECT_EQ(ran[static_cast<std::size_t>(i)], i);
+}
+
+// The run: a laptop wakes up. Its client's only timer had a minute left, and no deadline of a call
+// came before that.
+TEST(EventLoopTest, ATimerThatIsSetAfterASuspendFiresInTime) {
+  EventLoop loop;
+  Mailbox<int> fired;
+  RunOn(&loop, [&] {
+    loop.RunAt(loop.Now() + std::chrono::minutes(10), [&fired] { fired.Put(1); });
+    suspended_s += 3600;
+    loop.RunAt(loop.Now() + std::chrono::milliseconds(1), [&fired] { fired.Put(2); });
+  });
+  EXPECT_EQ(fired.Next(), 1);
+  EXPECT_EQ(fired.Next(), 2);
 }
 
 TEST(EventLoopTest, TimersFireInOrderOfTimeAndNeverEarly) {
