@@ -15,6 +15,10 @@ Sessions::~Sessions() {
 void Sessions::Admit(Call* write) {
   const ShardId shard_id(write->request.shard());
   Shard& shard = Of(shard_id);
+  // It may have expired. To find out by a write is too late if that is also sent twice.
+  if (shard.session != nullptr && loop_.Now() - shard.session->used > tuning_.doubt_session_after) {
+    Forget(std::shared_ptr(shard.session));
+  }
   if (shard.session != nullptr && !shard.session->window.full() && shard.waiting.empty()) {
     Give(shard, write);
     return;

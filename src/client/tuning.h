@@ -76,6 +76,8 @@ struct Tuning {
   Duration refresh_pause = std::chrono::milliseconds(250);
   /// A session without a write for so long is kept alive by a message.
   Duration keep_session_after = std::chrono::minutes(10);
+  /// One that was not kept for so long, as by a client that was frozen, is not used again.
+  Duration doubt_session_after = std::chrono::hours(1);
   /// How long one attempt to open a session, or to keep one, goes on.
   Duration housekeeping_timeout = std::chrono::seconds(5);
   /// How often a call opens another session before it reports kSessionExpired.

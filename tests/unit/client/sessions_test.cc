@@ -261,6 +261,20 @@ TEST_F(SessionsTest, AnIdleSessionThatExpiredAnywayIsForgotten) {
   EXPECT_TRUE(cluster_.arrivals.front().request.has_open_session());
 }
 
+// The run: a client is frozen for a day. Its first write met a dead connection, and then heard that
+// its session had expired: nobody could tell whether it had happened.
+TEST_F(SessionsTest, OneThatWasNotKeptForLongIsNotUsedAgain) {
+  ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+  loop_.Skip(25h);
+  cluster_.ExpireSessions(0);
+  bool is_first = true;
+  cluster_.fate = [&](std::uint32_t /*node*/, const proto::Request& request) {
+    return request.has_write() && std::exchange(is_first, false) ? Fate::kReset : Fate::kServe;
+  };
+  EXPECT_TRUE(Wait(Put(KeyIn(0), "w")).ok());
+  EXPECT_EQ(cluster_.applied[KeyIn(0)], 2);
+}
+
 TEST_F(SessionsTest, WhoWaitsForANumberOfThatSessionGetsAnother) {
   ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
   cluster_.ExpireSessions(0);

@@ -33,6 +33,8 @@ class VirtualLoop final : public env::Loop {
     while (!timers_.empty() && timers_.begin()->first.first <= end) RunNextTimer();
     now_ = end;
   }
+  /// The clock moves, and nothing runs: the process is frozen.
+  void Skip(Duration duration) { now_ += duration; }
   /// Runs until the condition holds; false when that took longer than `most`.
   bool RunUntil(const std::function<bool()>& condition, Duration most = std::chrono::minutes(10)) {
     const MonotonicTime end = now_ + most;
