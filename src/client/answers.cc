@@ -57,6 +57,7 @@ void Engine::NoteSpeed(const Call& call, const proto::Response& answer) {
   const bool is_first = call.unanswered_attempts == 0;
   node->window.Quick(call.charged, call.asked_at, now,
                      is_logged && is_first ? Window::Way::kLog : Window::Way::kNode);
+  if (is_logged && is_first && call.was_alone) node->window.Alone(now - call.asked_at, now);
   // Where every write takes longer than a try, no first try is ever answered.
   if (is_logged && call.unanswered_by == node) {
     node->window.Repeated(std::min(now - call.unanswered_since, tuning_.attempt_timeout.most / 2),

@@ -198,6 +198,7 @@ void Engine::LeaveWindow(Call* call) {
 }
 
 void Engine::Send(Call* call, Node* node) {
+  call->was_alone = node->window.IsNearlyEmpty();
   if (call->charged > 0) node->window.Sent(call->charged);
   const MonotonicTime now = loop_.Now();
   call->stage = Call::Stage::kTrying;

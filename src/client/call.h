@@ -115,6 +115,8 @@ struct Call {
   std::uint64_t received_before = 0;
   /// What it takes of that node's window; 0 while nothing.
   std::size_t charged = 0;
+  /// That window was nearly empty.
+  bool was_alone = false;
   /// How many of this try's timeouts have passed.
   std::uint32_t timeouts = 0;
 

@@ -43,7 +43,7 @@ void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, 
     large_latency_ = took;
     large_answered_at_ = now;
   }
-  if (way == Way::kLog) NoteLogged(took, now);
+  if (way == Way::kLog) shortest_logged_.Note(took, now);
   shortest_.Note(took, now);
   if (IsSlow(took, way)) return Congested(sent_at, now);
   if (IsSlowForItsSize(bytes, took, way)) return Shrink(sent_at, now, /*requests_too=*/false);
@@ -67,13 +67,6 @@ void Window::Shortest::Note(Duration took, MonotonicTime now) {
 
 bool Window::Shortest::IsOld(MonotonicTime now) const {
   return half_minute_began_ < now - 2 * kBelieved;
-}
-
-void Window::NoteLogged(Duration took, MonotonicTime now) {
-  shortest_logged_.Note(took, now);
-  if (requests_ <= 1 || (requests_ <= tuning_->requests_least && bytes_ <= tuning_->bytes_least)) {
-    shortest_logged_alone_.Note(took, now);
-  }
 }
 
 Duration Window::RoundTrip(Way way) const {

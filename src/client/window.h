@@ -31,6 +31,10 @@ class Window {
     return requests_ < static_cast<std::size_t>(requests_max_) &&
            bytes_ + bytes <= static_cast<std::size_t>(bytes_max_);
   }
+  /// No more is on its way than the narrowest window takes: that is no queue.
+  [[nodiscard]] bool IsNearlyEmpty() const {
+    return requests_ < tuning_->requests_least && bytes_ < tuning_->bytes_least;
+  }
   /// Somebody waits for room: only a window that is used up grows.
   void UsedUp() { used_up_ = true; }
 
@@ -40,8 +44,9 @@ class Window {
   /// A request sent at `sent_at` was answered without trouble. Before its Ended().
   void Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way = Way::kNode);
   /// A write that was sent more than once was answered so long after its first try.
-  /// Before its Ended().
-  void Repeated(Duration took, MonotonicTime now) { NoteLogged(took, now); }
+  void Repeated(Duration took, MonotonicTime now) { shortest_logged_.Note(took, now); }
+  /// So long a write took that was sent while the window IsNearlyEmpty().
+  void Alone(Duration took, MonotonicTime now) { shortest_logged_alone_.Note(took, now); }
   /// A request sent at `sent_at` was refused as too much, or had no answer in time.
   void Congested(MonotonicTime sent_at, MonotonicTime now);
 
@@ -79,7 +84,6 @@ class Window {
     MonotonicTime half_minute_began_ = kNever;
   };
 
-  void NoteLogged(Duration took, MonotonicTime now);
   /// Without a queue; Duration::max() while nothing was answered.
   [[nodiscard]] Duration RoundTrip(Way way) const;
   /// So long that others must have stood before it.

@@ -244,11 +244,11 @@ TEST_F(CutLinksOfManyShards, LargeMessagesPassAWayWithAWrongMtu) {
     });
   }
   PutAllWithin(seconds(30), std::string(5000, 'x'));
-  const auto dials = [this] { return (*CountersOf(1))["connections_accepted"]; };
+  const auto dials = [this] { return CountersOf(1).value_or(Counters())["connections_accepted"]; };
   const auto rests = [&] {
     const std::uint64_t before = dials();
     std::this_thread::sleep_for(milliseconds(1500));  // Longer than a link lasts that is of no use.
-    return dials() == before;
+    return before != 0 && dials() == before;
   };
   EXPECT_TRUE(Eventually(seconds(30), rests));
   EXPECT_TRUE(std::ranges::any_of(nodes_, [](const auto& node) {

@@ -3,8 +3,6 @@
 
 #include <gmock/gmock.h>
 
-#include <deque>
-
 #include "tests/unit/client/client_fixture.h"
 
 namespace ringfort::client {
@@ -59,31 +57,17 @@ TEST_F(WindowTest, AWayThatIsLongByItselfIsNotTakenForAQueue) {
 // The run: each sync takes 230 ms. The window fell to its least, and one put in 13 timed out.
 TEST_F(WindowTest, AWriteThatWaitsForTheSyncBeforeItsOwnIsNotTakenForAQueue) {
   Round(100, 230ms, Window::Way::kLog);
+  window_.Alone(230ms, now_);
   for (int i = 0; i < 10; ++i) Round(100, 460ms, Window::Way::kLog);
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_most);
   for (int i = 0; i < 32; ++i) Round(100, 690ms, Window::Way::kLog);
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_least);
 }
 
-// Each half minute the shortest time is one that has waited in the queue of the half minute before.
-TEST_F(WindowTest, WritesThatNeverPauseFormNoLongerAndLongerQueue) {
-  Round(100, 1ms, Window::Way::kLog);
-  const MonotonicTime end = now_ + 10min;
-  std::deque<MonotonicTime> sent_at;
-  for (; now_ < end; now_ += 1ms) {  // The node takes one each time.
-    for (; window_.HasRoom(100); sent_at.push_back(now_)) window_.Sent(100);
-    window_.UsedUp();
-    window_.Quick(100, sent_at.front(), now_, Window::Way::kLog);
-    window_.Ended(100);
-    sent_at.pop_front();
-  }
-  EXPECT_LT(sent_at.size(), 500U);
-}
-
 TEST_F(WindowTest, ASlowWriteOfLongAgoDelaysNoFailover) {
   Round(100, 0s);
   window_.Repeated(1s, now_);
-  EXPECT_EQ(window_.AllowanceFor(100, 0, now_, Window::Way::kLog), 2s);
+  EXPECT_EQ(window_.AllowanceFor(100, 0, now_, Window::Way::kLog), 1s);
   EXPECT_EQ(window_.AllowanceFor(100, 0, now_ + 61s, Window::Way::kLog), 0s);
 }
 
@@ -169,6 +153,27 @@ TEST_F(BusyNode, WritesThatAreSlowByThemselvesAreNotTakenForAQueue) {
   for (int i = 0; i < 2000; ++i) puts.push_back(Put(KeyIn(0), value, {.timeout = 60s}));
   for (const auto& put : puts) ASSERT_TRUE(Wait(put).ok());
   EXPECT_LT(loop_.Now() - start, 3s);
+}
+
+// Each half minute the shortest time is one that has waited in the queue of the half minute before.
+TEST_F(BusyNode, LongBatchesOfWritesFormNoLongerAndLongerQueue) {
+  Await(Put(KeyIn(0), "v"));
+  Duration longest{0};
+  MonotonicTime free_at = kNever;
+  cluster_.service_time = [&](std::uint32_t, const proto::Request&) {
+    free_at = std::max(free_at, loop_.Now()) + 10ms;
+    longest = std::max(longest, free_at - loop_.Now());
+    return free_at - loop_.Now();
+  };
+  tuning_.window.requests_least = 2;
+  const std::string key = KeyIn(0);
+  for (int batch = 0; batch < 4; ++batch) {
+    longest = 0s;
+    Handle<Result<Version>> last;
+    for (int i = 0; i < 15'000; ++i) last = Put(key, "v", {.timeout = 10min});
+    ASSERT_TRUE(Wait(last).ok());
+  }
+  EXPECT_LT(longest, 1500ms) << "it stays at 1.1 s from the third batch on";
 }
 
 TEST_F(BusyNode, WritesThatAllTakeLongerThanATryAreSoonSentOnce) {
