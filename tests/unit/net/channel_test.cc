@@ -28,7 +28,13 @@ class ChannelTest : public testing::Test {
     group_.Shutdown({Code::kCancelled, "the test is over"});
   }
 
-  Channel* Make(Channel::Options options = {}, std::uint16_t port = 0,
+  /// The test's own thread answers the hello, and may be late.
+  static Channel::Options Patient() {
+    Channel::Options options;
+    options.connect_timeout = kPatience;
+    return options;
+  }
+  Channel* Make(Channel::Options options = Patient(), std::uint16_t port = 0,
                 const std::string& host = "127.0.0.1") {
     channels_.push_back(std::make_shared<Channel>(
         &loop_, &group_, Address{host, port == 0 ? port_ : port}, std::move(options)));
@@ -139,7 +145,7 @@ TEST_F(ChannelTest, AnswersFindTheirCallsInAnyOrder) {
 }
 
 TEST_F(ChannelTest, AHostNameIsResolved) {
-  Channel* channel = Make({}, 0, "localhost");
+  Channel* channel = Make(Patient(), 0, "localhost");
   Call(channel, 1);
   const auto server = Accept();
   const auto [id, shard] = ReadRequest(server.get());

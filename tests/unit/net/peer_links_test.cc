@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <poll.h>
 
 #include <functional>
 #include <map>
@@ -248,14 +249,34 @@ class FakePeer {
     Answer(boot, node);
     return static_cast<env::Lane>(hello.lane());
   }
-  /// Takes the two lanes of a node; the bulk lane's socket is the last.
-  void AcceptBoth(std::uint64_t boot) {
-    if (Accept(boot) != env::Lane::kBulk) {
-      EXPECT_EQ(Accept(boot), env::Lane::kBulk);
-    } else {
-      EXPECT_EQ(Accept(boot), env::Lane::kLiveness);
-      std::swap(sockets[sockets.size() - 2], sockets.back());
+  /// Answers hellos until both lanes of `node` are up: it dials again where an answer is late. The
+  /// lanes' sockets are the last two then, the bulk lane's the last; its dial is returned.
+  env::DialNumber Link(TestNode* node, std::uint64_t boot) {
+    std::map<env::DialNumber, std::unique_ptr<RawSocket>> answered;
+    std::map<env::Lane, env::DialNumber> up;
+    EXPECT_TRUE(Eventually([&] {
+      while (!node->events.linked.empty()) {
+        const auto linked = node->events.linked.Next();
+        if (answered.contains(linked->dial)) up[linked->lane] = linked->dial;
+      }
+      for (pollfd door{acceptor_.native_handle(), POLLIN, 0}; ::poll(&door, 1, 0) == 1;) {
+        auto socket = std::make_unique<RawSocket>(&acceptor_);
+        wire::FrameType type{};
+        std::uint64_t id = 0;
+        proto::Hello hello;
+        if (up.size() == 2 || !socket->ReadFrame(&type, &id, &hello)) continue;  // Given up.
+        EXPECT_EQ(hello.expected_node(), 2U);
+        sockets.push_back(std::move(socket));
+        Answer(boot);
+        answered[env::DialNumber(hello.dial())] = std::move(sockets.back());
+        sockets.pop_back();
+      }
+      return up.size() == 2;
+    }));
+    for (const env::Lane lane : {env::Lane::kLiveness, env::Lane::kBulk}) {
+      sockets.push_back(std::move(answered.at(up.at(lane))));
     }
+    return up.at(env::Lane::kBulk);
   }
   void BreakAll() {
     for (auto& socket : sockets) socket->Reset();
@@ -273,7 +294,7 @@ TEST(PeerLinksTest, ALargeMessageDoesNotHoldUpTheOtherLane) {
   TestNode one(1, 1);
   FakePeer peer;
   one.Know(2, peer.port());
-  peer.AcceptBoth(7);
+  peer.Link(&one, 7);
   ASSERT_TRUE(one.IsLinkedTo(2));
   const auto next = [](RawSocket& socket) {
     std::string payload = "probe";
@@ -290,12 +311,11 @@ TEST(PeerLinksTest, AResetAloneIsNotGone) {
   TestNode one(1, 1);
   FakePeer peer;
   one.Know(2, peer.port());
-  EXPECT_NE(peer.Accept(7), peer.Accept(7)) << "two lanes";
+  peer.Link(&one, 7);
   EXPECT_EQ(NextNews(&one), "connected 2 boot 7");
   ASSERT_TRUE(one.IsLinkedTo(2));
   peer.BreakAll();
-  peer.Accept(7);
-  peer.Accept(7);
+  peer.Link(&one, 7);
   EXPECT_EQ(NextNews(&one), "connected 2 boot 7");
   // Now nobody listens any more.
   peer.StopListening();
@@ -307,12 +327,10 @@ TEST(PeerLinksTest, AnotherBootInTheAnswerMeansGone) {
   TestNode one(1, 1);
   FakePeer peer;
   one.Know(2, peer.port());
-  peer.Accept(7);
-  peer.Accept(7);
+  peer.Link(&one, 7);
   EXPECT_EQ(NextNews(&one), "connected 2 boot 7");
   peer.BreakAll();
-  peer.Accept(8);
-  peer.Accept(8);
+  peer.Link(&one, 8);
   EXPECT_EQ(NextNews(&one), "gone 2 boot 7");
   EXPECT_EQ(NextNews(&one), "connected 2 boot 8");
 }
@@ -348,8 +366,7 @@ TEST(PeerLinksTest, WhoDialsTakesNobodysPlaceAndALowerBootIsRefused) {
   TestNode one(1, 1);
   FakePeer peer;
   one.Know(2, peer.port());
-  peer.Accept(6);
-  peer.Accept(6);
+  peer.Link(&one, 6);
   EXPECT_EQ(NextNews(&one), "connected 2 boot 6");
   const auto true_one = DialAsTwo(&one, 1, 6);
   ASSERT_TRUE(ReadsReply(true_one.get()));
@@ -360,8 +377,7 @@ TEST(PeerLinksTest, WhoDialsTakesNobodysPlaceAndALowerBootIsRefused) {
   EXPECT_EQ(NextMessage(&one), "message 2 bulk still here");
   // Nobody was said to be gone.
   peer.BreakAll();
-  peer.Accept(7);
-  peer.Accept(7);
+  peer.Link(&one, 7);
   EXPECT_EQ(NextNews(&one), "gone 2 boot 6");
   EXPECT_EQ(NextNews(&one), "connected 2 boot 7");
   EXPECT_TRUE(ReadsReply(DialAsTwo(&one, 1, 7).get()));
@@ -459,12 +475,9 @@ TEST(PeerLinksTest, ADoubtedLinkCarriesOnUntilAFreshOneIsAnswered) {
   FakePeer peer;
   const auto began_at = Clock();
   one.Know(2, peer.port());
-  peer.AcceptBoth(7);
+  const env::DialNumber dial = peer.Link(&one, 7);
   ASSERT_TRUE(one.IsLinkedTo(2));
   RawSocket* const before = peer.sockets.back().get();
-  const auto first = one.events.linked.Next();
-  const auto second = one.events.linked.Next();
-  const env::DialNumber dial = first->lane == env::Lane::kBulk ? first->dial : second->dial;
   // Not within its first second, whoever asks.
   const auto up_at = Clock();
   std::atomic<bool> dialed = false;
@@ -557,8 +570,7 @@ bool ExpectNotGoneWhileHeard(Duration heartbeat_interval) {
   TestNode one(1, 1, 0, "local", {}, {}, {}, heartbeat_interval);
   FakePeer peer;
   one.Know(2, peer.port());
-  peer.Accept(7);
-  peer.Accept(7);
+  peer.Link(&one, 7);
   EXPECT_EQ(NextNews(&one), "connected 2 boot 7");
   const auto heard = DialAsTwo(&one, 1, 7);
   EXPECT_TRUE(ReadsReply(heard.get()));
@@ -696,8 +708,7 @@ TEST(PeerLinksTest, WhatWaitsForAPeerThatDoesNotReadIsBounded) {
   TestNode one(1, 1);
   FakePeer peer;
   one.Know(2, peer.port());
-  peer.Accept(1);
-  peer.Accept(1);
+  peer.Link(&one, 1);
   ASSERT_TRUE(one.IsLinkedTo(2));
   std::size_t taken = 0;
   while (one.Send(2, env::Lane::kLiveness, std::string(100'000, 'x'))) {
@@ -790,7 +801,7 @@ TEST(PeerLinksTest, AProcessFromAnotherDirectoryIsRefusedWhileTheFirstIsUp) {
   ASSERT_TRUE(ReadsReply(claims.get()));
   FakePeer peer;
   one.Know(2, peer.port());
-  peer.AcceptBoth(1);
+  peer.Link(&one, 1);
   EXPECT_EQ(NextNews(&one), "connected 2 boot 1");
   auto first = dial(2);
   ASSERT_TRUE(ReadsReply(first.get()));

@@ -6,9 +6,12 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdio>
 #include <fstream>
+#include <functional>
 #include <iterator>
 #include <string>
 
@@ -38,6 +41,18 @@ class LogLinesTest : public testing::Test {
     }
     return all;
   }
+  /// Flush() does not wait long for a writer that is late.
+  std::string ReadUntil(const std::string& text) const {
+    std::string all;
+    Await([&] { return (all += Read()).find(text) != std::string::npos; });
+    return all;
+  }
+  static void Await(const std::function<bool()>& holds) {
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+    do {
+      LogLines::Flush();
+    } while (!holds() && std::chrono::steady_clock::now() < end);
+  }
 
   std::array<int, 2> ends_{-1, -1};
 };
@@ -45,8 +60,7 @@ class LogLinesTest : public testing::Test {
 TEST_F(LogLinesTest, WritesWhatGlogIsTold) {
   LogLines log(ends_[1]);
   LOG(INFO) << "hello";
-  LogLines::Flush();
-  const std::string read = Read();
+  const std::string read = ReadUntil("\n");
   EXPECT_THAT(read, HasSubstr("log_lines_test.cc"));
   EXPECT_THAT(read, EndsWith("] hello\n"));
   EXPECT_EQ(log.dropped(), 0U);
@@ -56,11 +70,11 @@ TEST_F(LogLinesTest, WritesAnObjectALine) {
   LogLines log(ends_[1]);
   log.WriteJson(7);
   LOG(WARNING) << "a \"name\"\nof \xff";
-  LogLines::Flush();
-  EXPECT_THAT(Read(), testing::MatchesRegex(
-                          "\\{\"time\":\"20[-0-9]+T[0-9:]+\\.[0-9]+Z\",\"level\":\"warning\","
-                          "\"node\":7,\"message\":\"a \\\\\"name\\\\\"\\\\nof \xef\xbf\xbd\","
-                          "\"at\":\"log_lines_test.cc:[0-9]+\"\\}\n"));
+  EXPECT_THAT(
+      ReadUntil("\n"),
+      testing::MatchesRegex("\\{\"time\":\"20[-0-9]+T[0-9:]+\\.[0-9]+Z\",\"level\":\"warning\","
+                            "\"node\":7,\"message\":\"a \\\\\"name\\\\\"\\\\nof \xef\xbf\xbd\","
+                            "\"at\":\"log_lines_test.cc:[0-9]+\"\\}\n"));
 }
 
 TEST_F(LogLinesTest, GoesToAFileThatMayBeMovedAway) {
@@ -75,13 +89,13 @@ TEST_F(LogLinesTest, GoesToAFileThatMayBeMovedAway) {
     EXPECT_EQ(log.WriteTo("/no/such/directory/log").code(), Code::kIoError);
     ASSERT_TRUE(log.WriteTo(path).ok());
     LOG(INFO) << "one";
-    LogLines::Flush();
+    Await([&] { return read(path).ends_with("one\n"); });
     ASSERT_EQ(std::rename(path.c_str(), (path + ".1").c_str()), 0);
     LOG(INFO) << "two";
-    LogLines::Flush();
+    Await([&] { return read(path + ".1").ends_with("two\n"); });
     EXPECT_TRUE(LogLines::Reopen());
     LOG(INFO) << "three";
-    LogLines::Flush();
+    Await([&] { return read(path).ends_with("three\n"); });
   }
   EXPECT_THAT(read(path + ".1"), testing::ContainsRegex("\\] one\n.*\\] two\n$"));
   EXPECT_THAT(read(path), EndsWith("] three\n"));
@@ -106,14 +120,15 @@ TEST_F(LogLinesTest, WhatNobodyReadsIsDroppedAndCountedAndSaid) {
   EXPECT_GT(log.dropped(), 1500U);
   EXPECT_LT(log.dropped(), 3500U);
   std::string read;
-  while (read.find("were dropped") == std::string::npos) {
+  // All that were not dropped: the writer may have said so between them.
+  Await([&] {
     read += Read();
-    LogLines::Flush();
-  }
+    return std::ranges::count(read, 'x') / 1000 + log.dropped() >= 4000 &&
+           read.find("nobody read") != std::string::npos;
+  });
   EXPECT_THAT(read, HasSubstr("log lines were dropped: nobody read the log"));
   LOG(INFO) << "and again";
-  LogLines::Flush();
-  EXPECT_THAT(Read(), EndsWith("] and again\n"));
+  EXPECT_THAT(ReadUntil("and again\n"), EndsWith("] and again\n"));
 }
 
 }  // namespace
