@@ -20,9 +20,9 @@ class ByteBudget {
  private:
   friend class BudgetShare;
 
-  bool Take(std::uint64_t bytes) {
+  bool Take(std::uint64_t bytes, bool may_overdraw) {
     const std::uint64_t before = used_.fetch_add(bytes, std::memory_order_relaxed);
-    if (before + bytes <= bytes_max_) return true;
+    if (may_overdraw || before + bytes <= bytes_max_) return true;
     Give(bytes);
     return false;
   }
@@ -46,14 +46,14 @@ class BudgetShare {
   BudgetShare& operator=(const BudgetShare&) = delete;
 
   /// Has it cover `bytes` from now on. False: there is no room, and it covers what it covered; only
-  /// when `bytes` grows.
-  bool Cover(std::size_t bytes) {
+  /// when `bytes` grows, and not `may_overdraw`.
+  bool Cover(std::size_t bytes, bool may_overdraw = false) {
     if (budget_ == nullptr) return true;
     const std::size_t blocks =
         bytes <= kFreeBytes ? 0 : (bytes - kFreeBytes + kBlockBytes - 1) / kBlockBytes;
     const std::size_t wanted = blocks * kBlockBytes;
     if (wanted > held_) {
-      if (!budget_->Take(wanted - held_)) return false;
+      if (!budget_->Take(wanted - held_, may_overdraw)) return false;
       held_ = wanted;
     } else if (held_ > wanted + kBlockBytes || (wanted == 0 && held_ > 0)) {
       budget_->Give(held_ - wanted);
@@ -64,6 +64,10 @@ class BudgetShare {
   /// How much it covers now.
   [[nodiscard]] std::size_t covered() const {
     return budget_ == nullptr ? SIZE_MAX : held_ + kFreeBytes;
+  }
+  /// Whether the budget has more than `bytes` that nobody holds.
+  [[nodiscard]] bool IsMoreFreeThan(std::size_t bytes) const {
+    return budget_ == nullptr || budget_->used() + bytes < budget_->bytes_max();
   }
   /// Gives everything back; from now on everything is covered.
   void Leave() {

@@ -128,7 +128,7 @@ void Channel::Dial() {
   state_ = State::kDialing;
   goodbye_ = Status::Ok();
   Connection::Options options;
-  options.outbox_bytes_max = options_.outbox_bytes_max;
+  options.outbox.bytes_max = options_.outbox_bytes_max;
   if (options_.keyring != nullptr && !plainly_) options.credentials = options_.keyring->Fresh();
   connection_ = std::make_shared<Connection>(loop_, group_, shared_from_this(), options);
   connection_->Dial(address_, options_.connect_timeout, options_.connect_timeout);

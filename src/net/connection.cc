@@ -40,7 +40,7 @@ Connection::Connection(EventLoop* loop, ConnectionGroup* group, std::shared_ptr<
       handler_(std::move(handler)),
       progress_(options.patience),
       frames_(options.read_buffer_bytes, options.memory),
-      outbox_(options.outbox_bytes_max, options.memory) {}
+      outbox_(options.outbox, options.memory) {}
 
 Connection::~Connection() = default;
 

@@ -94,7 +94,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
 
   struct Options {
-    std::size_t outbox_bytes_max = std::size_t{64} << 20;
+    OutboxBound outbox = {};
     /// Where the memory for reading begins, and what is kept between frames.
     std::size_t read_buffer_bytes = std::size_t{64} << 10;
     /// May be null.

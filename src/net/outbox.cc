@@ -23,6 +23,15 @@ constexpr std::size_t kReserveBytes = std::size_t{4} << 20;
 
 }  // namespace
 
+bool Outbox::IsFull(std::size_t bytes) {
+  const std::size_t waiting = waiting_bytes();
+  if (waiting >= bytes_max_) return true;
+  if (waiting >= OutboxBound::kAlwaysBytes && !pooled_.IsMoreFreeThan(waiting)) return true;
+  if (!memory_.Cover(waiting + bytes)) return true;
+  pooled_.Cover(waiting + bytes, /*may_overdraw=*/true);
+  return false;
+}
+
 std::string* Outbox::OpenChunk() {
   if (!open_ || waiting_.back().own.size() >= kChunkBytes) {
     waiting_.push_back({std::move(spare_), {}});
@@ -49,6 +58,7 @@ Sent Outbox::AppendReserved(wire::FrameType type, std::uint64_t request_id,
 
 void Outbox::MarkWritten() {
   written_bytes_ = taken_bytes_;
+  pooled_.Cover(waiting_bytes());
   memory_.Cover(waiting_bytes());
 }
 
@@ -56,6 +66,7 @@ void Outbox::Release() {
   waiting_.clear();
   open_ = false;
   spare_.shrink_to_fit();
+  pooled_.Leave();
   LeaveBudget();
 }
 

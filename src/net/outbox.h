@@ -32,13 +32,25 @@ struct Chunk {
   }
 };
 
-/// Small frames share a chunk; a large payload travels in its own string, uncopied. Bounded: a
-/// frame is taken while fewer than `bytes_max` wait, so at most that and one frame more. Not
-/// thread-safe.
+/// How much may wait in an outbox.
+struct OutboxBound {
+  /// A frame is taken while fewer bytes wait.
+  std::size_t bytes_max = std::size_t{64} << 20;
+  /// Of outboxes that must not starve each other; may be null. Each takes a frame only while less
+  /// waits in it than is free in the pool, or less than kAlwaysBytes (Choudhury and Hahne, "Dynamic
+  /// queue length thresholds for shared-memory packet switches", 1998). Outlives their Release().
+  ByteBudget* pool = nullptr;
+
+  static constexpr std::size_t kAlwaysBytes = std::size_t{256} << 10;
+};
+
+/// Small frames share a chunk; a large payload travels in its own string, uncopied. Holds what
+/// its bound allows, and one frame more. Not thread-safe.
 class Outbox {
  public:
   /// `memory` may be null: what waits takes of it.
-  Outbox(std::size_t bytes_max, ByteBudget* memory) : bytes_max_(bytes_max), memory_(memory) {}
+  Outbox(OutboxBound bound, ByteBudget* memory)
+      : bytes_max_(bound.bytes_max), pooled_(bound.pool), memory_(memory) {}
 
   Sent Append(wire::FrameType type, std::uint64_t request_id,
               const google::protobuf::MessageLite& message);
@@ -75,15 +87,14 @@ class Outbox {
 
  private:
   /// Whether a frame of so many bytes finds no room.
-  [[nodiscard]] bool IsFull(std::size_t bytes) {
-    return waiting_bytes() >= bytes_max_ || !memory_.Cover(waiting_bytes() + bytes);
-  }
+  [[nodiscard]] bool IsFull(std::size_t bytes);
   Sent AppendFrame(wire::FrameType type, std::uint64_t request_id,
                    const google::protobuf::MessageLite& message);
   /// The chunk that small frames go to.
   std::string* OpenChunk();
 
   std::size_t bytes_max_;
+  BudgetShare pooled_;
   BudgetShare memory_;
   std::vector<Chunk> waiting_;
   /// Whether the last of waiting_ takes small frames.

@@ -25,10 +25,9 @@ PeerDial::PeerDial(PeerDialOwner* owner, EventLoop* loop, env::DialNumber number
       target_(std::move(target)),
       began_at_(loop->Now()) {}
 
-void PeerDial::Start(ConnectionGroup* group, std::size_t outbox_bytes_max,
-                     const StallsInARow& stalls) {
+void PeerDial::Start(ConnectionGroup* group, OutboxBound outbox, const StallsInARow& stalls) {
   Connection::Options options;
-  options.outbox_bytes_max = outbox_bytes_max;
+  options.outbox = outbox;
   options.watch_progress = true;
   options.patience = stalls.patience();
   options.segment_bytes_max = stalls.segment_bytes_max();

@@ -55,7 +55,7 @@ class PeerDial final : public Connection::Handler, public std::enable_shared_fro
   /// `owner` is told until Abandon().
   PeerDial(PeerDialOwner* owner, EventLoop* loop, env::DialNumber number, Target target);
 
-  void Start(ConnectionGroup* group, std::size_t outbox_bytes_max, const StallsInARow& stalls);
+  void Start(ConnectionGroup* group, OutboxBound outbox, const StallsInARow& stalls);
   /// Closes the connection, drops what waits on it, and tells its owner nothing any more.
   void Abandon(Status why);
   /// We will not have this peer: says goodbye with `why`.

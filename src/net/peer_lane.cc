@@ -26,7 +26,7 @@ constexpr std::size_t kReportedMax = 16;
 }  // namespace
 
 PeerLane::PeerLane(EventLoop* loop, ConnectionGroup* group, PeerLaneOwner* owner, NodeId node,
-                   std::shared_ptr<PeerPlaces> places, env::Lane lane, std::size_t outbox_bytes_max,
+                   std::shared_ptr<PeerPlaces> places, env::Lane lane, OutboxBound outbox,
                    std::uint64_t seed)
     : loop_(loop),
       group_(group),
@@ -34,7 +34,7 @@ PeerLane::PeerLane(EventLoop* loop, ConnectionGroup* group, PeerLaneOwner* owner
       node_(node),
       places_(std::move(places)),
       lane_(lane),
-      outbox_bytes_max_(outbox_bytes_max),
+      outbox_(outbox),
       random_(seed),
       pause_(kDialPauseMin) {}
 
@@ -100,7 +100,7 @@ void PeerLane::Dial() {
 void PeerLane::Start(PeerDial::Target target, std::shared_ptr<PeerDial>* dial) {
   PeerDialOwner* const owner = this;
   *dial = std::make_shared<PeerDial>(owner, loop_, owner_->NextDial(node_), std::move(target));
-  (*dial)->Start(group_, outbox_bytes_max_, stalls_);
+  (*dial)->Start(group_, outbox_, stalls_);
 }
 
 void PeerLane::DialAfter(Duration pause) {

@@ -53,7 +53,7 @@ class PeerLaneOwner {
 class PeerLane final : private PeerDialOwner, public std::enable_shared_from_this<PeerLane> {
  public:
   PeerLane(EventLoop* loop, ConnectionGroup* group, PeerLaneOwner* owner, NodeId node,
-           std::shared_ptr<PeerPlaces> places, env::Lane lane, std::size_t outbox_bytes_max,
+           std::shared_ptr<PeerPlaces> places, env::Lane lane, OutboxBound outbox,
            std::uint64_t seed);
 
   void Start() { Dial(); }
@@ -96,7 +96,7 @@ class PeerLane final : private PeerDialOwner, public std::enable_shared_from_thi
   const NodeId node_;
   const std::shared_ptr<PeerPlaces> places_;
   const env::Lane lane_;
-  const std::size_t outbox_bytes_max_;
+  const OutboxBound outbox_;
   Random random_;
 
   bool stopped_ = false;

@@ -146,7 +146,8 @@ void PeerLinks::AddPeer(NodeId node, Address address) {
   for (const env::Lane lane : {env::Lane::kLiveness, env::Lane::kBulk}) {
     peer.lanes[Index(lane)] = std::make_shared<PeerLane>(
         loop_, &group_, owner, node, peer.places, lane,
-        lane == env::Lane::kBulk ? hooks_.bulk_outbox_bytes_max : kLivenessOutboxBytesMax,
+        lane == env::Lane::kBulk ? OutboxBound{hooks_.bulk_outbox_bytes_max, &bulk_pool_}
+                                 : OutboxBound{kLivenessOutboxBytesMax},
         random_.Next());
   }
   for (const auto& lane : peer.lanes) lane->Start();

@@ -51,7 +51,7 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
     /// Another process of this node is up, from another data directory, as a peer has said for some
     /// seconds: this one has to end. On the control loop.
     std::function<void(const Status& why)> on_twin = nullptr;
-    /// What waits for one peer on its bulk lane.
+    /// What waits for one peer on its bulk lane. All peers share four times as much.
     std::size_t bulk_outbox_bytes_max = std::size_t{64} << 20;
     /// Peers that are dialed there, whatever others say of where they are.
     std::map<NodeId, Address> via = {};
@@ -144,6 +144,8 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
 
   EventLoop* const loop_;
   const Hooks hooks_;
+  /// Three slow peers still get their whole bound.
+  ByteBudget bulk_pool_{4 * std::uint64_t{hooks_.bulk_outbox_bytes_max}};
   ConnectionGroup group_;
   std::atomic<std::uint64_t> too_large_{0};
 

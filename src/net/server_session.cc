@@ -296,7 +296,7 @@ void Unidentified::OnClosed(const CloseReason& reason) {
 
 void BeginSession(ListenerShared* shared, EventLoop* loop, Tcp::socket socket) {
   Connection::Options options;
-  options.outbox_bytes_max = shared->options.outbox_bytes_max;
+  options.outbox.bytes_max = shared->options.outbox_bytes_max;
   options.traffic = &shared->counters.traffic;
   options.memory = &shared->client_memory;
   options.stuck_max = shared->options.stuck_max;

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
 #include "base/random.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/limits.h"
@@ -16,7 +17,7 @@ using wire::FrameType;
 TEST(OutboxTest, WhatGoesInComesOutInOrder) {
   const std::uint64_t seed = 11;
   Random random(seed);
-  Outbox outbox(std::size_t{64} << 20, nullptr);
+  Outbox outbox({}, nullptr);
   std::vector<Chunk> chunks;
   std::string wrote;
   std::string expected;
@@ -54,7 +55,7 @@ TEST(OutboxTest, WhatGoesInComesOutInOrder) {
 }
 
 TEST(OutboxTest, IsFullUntilWhatWaitsIsWrittenNotOnlyTaken) {
-  Outbox outbox(100, nullptr);
+  Outbox outbox({100}, nullptr);
   std::vector<Chunk> chunks;
   EXPECT_EQ(outbox.Append(FrameType::kPeer, 0, std::string(100, 'x')), Sent::kQueued);
   EXPECT_EQ(outbox.Append(FrameType::kPeer, 0, std::string()), Sent::kFull);
@@ -69,7 +70,7 @@ TEST(OutboxTest, IsFullUntilWhatWaitsIsWrittenNotOnlyTaken) {
 // What is small is sent when nothing else may be; that, too, has an end.
 TEST(OutboxTest, TheReserveIsAReserveAlsoWhereTheNodesBudgetIsUsedUp) {
   ByteBudget budget(1);
-  Outbox outbox(std::size_t{64} << 20, &budget);
+  Outbox outbox({}, &budget);
   proto::Hello small;
   small.set_cluster_name(std::string(900, 'x'));
   std::size_t queued = 0;
@@ -78,8 +79,35 @@ TEST(OutboxTest, TheReserveIsAReserveAlsoWhereTheNodesBudgetIsUsedUp) {
   EXPECT_LT(queued, 6'000U);
 }
 
+TEST(OutboxTest, ThoseOfAPoolHaveOneBoundAndStarveNobody) {
+  constexpr std::size_t kMax = std::size_t{4} << 20;
+  const std::string payload(8'000, 'x');
+  ByteBudget pool(4 * kMax);
+  std::deque<Outbox> outboxes;
+  const auto fill = [&](Outbox* outbox) {
+    while (outbox->Append(FrameType::kPeer, 0, payload) == Sent::kQueued) {
+    }
+    return outbox->waiting_bytes();
+  };
+  std::size_t all = 0;
+  for (int i = 0; i < 30; ++i) {
+    const std::size_t held = fill(&outboxes.emplace_back(OutboxBound{kMax, &pool}, nullptr));
+    EXPECT_GE(held, i < 3 ? kMax * 9 / 10 : OutboxBound::kAlwaysBytes) << i;
+    all += held;
+  }
+  EXPECT_LT(all, pool.bytes_max() + 30 * OutboxBound::kAlwaysBytes);
+  for (Outbox& outbox : outboxes) {
+    if (&outbox != &outboxes.back()) outbox.Release();
+  }
+  EXPECT_GE(fill(&outboxes.back()), kMax);
+  std::vector<Chunk> chunks;
+  ASSERT_TRUE(outboxes.back().Take(&chunks));
+  outboxes.back().MarkWritten();
+  EXPECT_EQ(pool.used(), 0U);
+}
+
 TEST(OutboxTest, RefusesWhatNoFrameCanHold) {
-  Outbox outbox(std::size_t{64} << 20, nullptr);
+  Outbox outbox({}, nullptr);
   EXPECT_EQ(outbox.Append(FrameType::kPeer, 0, std::string(limits::kFrameMax, 'x')),
             Sent::kTooLarge);
   proto::Entry entry;
