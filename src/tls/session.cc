@@ -57,7 +57,8 @@ const BIO_METHOD* Session::MemoryMethod() {
   return method;
 }
 
-Session::Session(const Credentials& credentials, Side side) : ssl_(credentials.NewSession()) {
+Session::Session(const Credentials& credentials, Side side, std::uint64_t key_bytes)
+    : ssl_(credentials.NewSession()), key_bytes_(key_bytes) {
   BIO* const memory = BIO_new(MemoryMethod());
   RF_CHECK(memory != nullptr);
   BIO_set_data(memory, &memory_);
@@ -124,6 +125,12 @@ std::size_t Session::Read(std::span<char> room) {
 void Session::Write(std::string_view plain) {
   if (plain.empty()) return;
   memory_.out.reserve(memory_.out.size() + plain.size() + plain.size() / 64 + kRecordBytes);
+  // The write then begins with the message that says so.
+  if (written_with_key_ >= key_bytes_ &&
+      SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED) == 1) {
+    written_with_key_ = 0;
+  }
+  written_with_key_ += plain.size();
   std::size_t written = 0;
   // After the handshake nothing but memory stands in its way; and after a failure nobody listens.
   if (SSL_write_ex(ssl_.get(), plain.data(), plain.size(), &written) != 1) why_ = LastError();

@@ -20,7 +20,10 @@ namespace ringfort::tls {
 class Session {
  public:
   enum class Side : std::uint8_t { kDials, kAccepts };
-  Session(const Credentials& credentials, Side side);
+  /// It changes its key after each `key_bytes`, which are some MiB at least. RFC 8446 (section 5.5)
+  /// allows six times the default.
+  Session(const Credentials& credentials, Side side,
+          std::uint64_t key_bytes = std::uint64_t{64} << 30);
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
@@ -66,6 +69,8 @@ class Session {
 
   Memory memory_;
   std::unique_ptr<SSL, Freer<SSL_free>> ssl_;
+  const std::uint64_t key_bytes_;
+  std::uint64_t written_with_key_ = 0;
   /// Of the other side: what it has said, and how often it has changed its key.
   std::uint64_t read_bytes_ = 0;
   std::uint64_t key_updates_ = 0;

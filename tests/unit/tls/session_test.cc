@@ -16,11 +16,13 @@ namespace {
 
 using testing::HasSubstr;
 
+constexpr std::size_t kKeyBytes = std::size_t{2} << 20;
+
 class SessionTest : public WithAuthority {
  protected:
   /// Whether the node takes who has the files in `dir`.
   bool Connect(const std::string& dir) {
-    node_.emplace(*Credentials::Load(node_dir_).value(), Session::Side::kAccepts);
+    node_.emplace(*Credentials::Load(node_dir_).value(), Session::Side::kAccepts, kKeyBytes);
     client_.reset(Credentials::Load(dir).value()->NewSession());
     SSL_set_bio(client_.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
     SSL_set_connect_state(client_.get());
@@ -71,6 +73,31 @@ TEST_F(SessionTest, AFloodOfKeyUpdatesEndsIt) {
   Say("never read");
   EXPECT_EQ(Hear(Sent()), "");
   EXPECT_THAT(node_->why(), HasSubstr("again and again"));
+}
+
+TEST_F(SessionTest, ChangesItsKeyBeforeItIsWornOut) {
+  ASSERT_TRUE(Connect(Make(auth::Role::kGuest, "ada")));
+  int changes = 0;
+  SSL_set_msg_callback_arg(client_.get(), &changes);
+  SSL_set_msg_callback(
+      client_.get(), [](int, int, int type, const void* message, std::size_t, SSL*, void* count) {
+        if (type == SSL3_RT_HANDSHAKE && *static_cast<const char*>(message) == SSL3_MT_KEY_UPDATE) {
+          ++*static_cast<int*>(count);
+        }
+      });
+  const std::string record(kKeyBytes / 256, 'x');
+  for (int i = 0; i < 3 * 256 + 1; ++i) {
+    std::string bytes;
+    node_->Write(record);
+    node_->TakeOutgoing(&bytes);
+    BIO_write(SSL_get_rbio(client_.get()), bytes.data(), static_cast<int>(bytes.size()));
+    bytes.resize(record.size());
+    ASSERT_EQ(SSL_read(client_.get(), bytes.data(), static_cast<int>(bytes.size())), bytes.size());
+    ASSERT_EQ(bytes, record);
+  }
+  EXPECT_EQ(changes, 3);
+  Say("the other way");
+  EXPECT_EQ(Hear(Sent()), "the other way");
 }
 
 TEST_F(SessionTest, AnErrorThatOthersLeftOnTheThreadIsNotItsOwn) {
