@@ -104,8 +104,9 @@ int CacheShardBits(std::uint64_t cache_bytes) {
 Budgets::Budgets(const Options& options)
     : write_buffers(std::make_shared<rocksdb::WriteBufferManager>(kMemtablesBytesNever)),
       flushes(std::make_unique<FlushPolicy>(write_buffers, options.write_buffer_bytes)),
-      writes(std::make_shared<PatientWrites>(std::make_shared<NoOptionsFiles>(options.file_system),
-                                             options.dir, options.write_failures)),
+      reads(std::make_shared<BadSectors>(options.file_system)),
+      writes(std::make_shared<PatientWrites>(std::make_shared<NoOptionsFiles>(reads), options.dir,
+                                             options.write_failures)),
       cache(rocksdb::NewLRUCache(options.block_cache_bytes,
                                  CacheShardBits(options.block_cache_bytes),
                                  /*strict_capacity_limit=*/false, /*high_pri_pool_ratio=*/0.5)),

@@ -15,6 +15,7 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include "base/ids.h"
+#include "rocks/bad_sectors.h"
 #include "rocks/expiry_filters.h"
 #include "rocks/flush_policy.h"
 #include "rocks/patient_writes.h"
@@ -67,6 +68,7 @@ struct Budgets {
   /// Counts what the memtables take.
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers;
   std::unique_ptr<FlushPolicy> flushes;
+  std::shared_ptr<BadSectors> reads;
   std::shared_ptr<PatientWrites> writes;
   /// Of blocks and rows.
   std::shared_ptr<rocksdb::Cache> cache;

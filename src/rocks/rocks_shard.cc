@@ -72,6 +72,9 @@ bool IsFirstIn(const Mutation& range, const std::vector<Mutation>& mutations) {
 
 Result<std::unique_ptr<RocksShard>> RocksShard::Open(ShardPlace place) {
   Result<Applied> applied = ReadApplied(place, rocksdb::kReadAllTier);
+  // [member.damage-believed]
+  if (applied.status().code() == Code::kCorruption)
+    applied = ReadApplied(place, rocksdb::kReadAllTier);
   if (!applied.ok()) return applied.status();
   return std::unique_ptr<RocksShard>(new RocksShard(place, *applied));
 }

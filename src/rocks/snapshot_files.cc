@@ -9,6 +9,7 @@
 #include <rocksdb/table.h>
 
 #include "base/hash.h"
+#include "rocks/bad_sectors.h"
 #include "rocks/rocks_status.h"
 #include "storage/encoding.h"
 
@@ -24,11 +25,22 @@ Status TableStatus(const rocksdb::Status& error, const std::string& path) {
                                  " (the replica that it came from must be rebuilt from its peers)"};
 }
 
+/// Lives as long as the process.
+rocksdb::Env* TableEnv() {
+  static rocksdb::Env* const env = [] {
+    const auto disk = std::make_shared<BadSectors>(rocksdb::FileSystem::Default());
+    disk->BeginToJudge();
+    return rocksdb::NewCompositeEnv(disk).release();
+  }();
+  return env;
+}
+
 /// Apart from the cache: a snapshot's blocks are read once.
 rocksdb::Options TableOptions() {
   rocksdb::BlockBasedTableOptions table;
   table.no_block_cache = true;
   rocksdb::Options options;
+  options.env = TableEnv();
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }
@@ -57,15 +69,14 @@ Status IoBudget::Await(std::size_t bytes) const {
 }
 
 Result<storage::SnapshotFile> Measure(const std::string& path, IoBudget budget) {
-  std::unique_ptr<rocksdb::SequentialFile> file;
-  rocksdb::Status status =
-      rocksdb::Env::Default()->NewSequentialFile(path, &file, rocksdb::EnvOptions());
+  std::unique_ptr<rocksdb::RandomAccessFile> file;
+  rocksdb::Status status = TableEnv()->NewRandomAccessFile(path, &file, rocksdb::EnvOptions());
   std::string space(kPieceBytes, '\0');
   rocksdb::Slice piece;
   storage::SnapshotFile found;
   while (status.ok()) {
     if (Status waited = budget.Await(kPieceBytes); !waited.ok()) return waited;
-    status = file->Read(kPieceBytes, &piece, space.data());
+    status = file->Read(found.bytes, kPieceBytes, &piece, space.data());
     if (!status.ok() || piece.empty()) break;
     found.bytes += piece.size();
     found.checksum = Hash64(piece.ToStringView(), found.checksum);

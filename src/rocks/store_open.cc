@@ -90,6 +90,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(Options options) {
   if (Status opened = store->OpenFiles(exists); !opened.ok()) return opened;
   if (Status checked = store->CheckFormat(); !checked.ok()) return checked;
   if (Status checked = store->CheckIncarnation(); !checked.ok()) return checked;
+  store->budgets_.reads->BeginToJudge();
   store->budgets_.writes->BeginToWait();
   return store;
 }

@@ -2,25 +2,33 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <functional>
 #include <future>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <thread>
 #include <utility>
 
 #include <rocksdb/file_system.h>
 
+#include "base/random.h"
 #include "rocks/rocks_store.h"
 #include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
 namespace {
+
+std::uint64_t NumberOf(const std::filesystem::path& table) {
+  return std::strtoull(table.filename().c_str(), nullptr, 10);
+}
 
 class TroubledDisk final : public rocksdb::FileSystemWrapper {
  public:
@@ -35,6 +43,10 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
   std::atomic<bool> full{false};
   /// So many of the next reads of tables fail.
   std::atomic<int> failing_reads{0};
+  /// Reads of this table that touch this byte end with EIO, so many times.
+  std::atomic<std::uint64_t> bad_table{0};
+  std::atomic<std::uint64_t> bad_byte{0};
+  std::atomic<int> bad_reads{0};
 
   [[nodiscard]] const char* Name() const override { return "TroubledDisk"; }
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -54,23 +66,29 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* context) override {
     rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, context);
-    if (status.ok()) *file = std::make_unique<Table>(std::move(*file), this);
+    if (status.ok()) *file = std::make_unique<Table>(std::move(*file), path, this);
     return status;
   }
 
  private:
   class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
    public:
-    Table(std::unique_ptr<rocksdb::FSRandomAccessFile> file, TroubledDisk* disk)
-        : FSRandomAccessFileOwnerWrapper(std::move(file)), disk_(disk) {}
+    Table(std::unique_ptr<rocksdb::FSRandomAccessFile> file, const std::string& path,
+          TroubledDisk* disk)
+        : FSRandomAccessFileOwnerWrapper(std::move(file)), number_(NumberOf(path)), disk_(disk) {}
     rocksdb::IOStatus Read(std::uint64_t offset, std::size_t bytes,
                            const rocksdb::IOOptions& options, rocksdb::Slice* result, char* scratch,
                            rocksdb::IODebugContext* context) const override {
       if (disk_->failing_reads-- > 0) return rocksdb::IOStatus::IOError("the disk does not answer");
+      if (number_ == disk_->bad_table && offset <= disk_->bad_byte &&
+          offset + bytes > disk_->bad_byte && disk_->bad_reads-- > 0) {
+        return rocksdb::IOStatus::IOError("While pread", std::generic_category().message(EIO));
+      }
       return target()->Read(offset, bytes, options, result, scratch, context);
     }
 
    private:
+    const std::uint64_t number_;
     TroubledDisk* const disk_;
   };
 
@@ -97,14 +115,14 @@ class DiskTrouble : public testing::Test {
   static constexpr Name kOther{ShardId(2), storage::Generation(1)};
   static constexpr Name kNew{ShardId(3), storage::Generation(1)};
 
-  void Open(WriteFailureHooks hooks = {}) {
+  void Open(WriteFailureHooks hooks = {}, bool creates = true) {
     served_.reset();
     store_.reset();
     Options options = scratch_.options();
     options.file_system = disk_;
     options.write_failures = std::move(hooks);
     store_ = RocksStore::Open(options).value();
-    ASSERT_TRUE(store_->Create({kServed, kOther}).ok());
+    ASSERT_TRUE(!creates || store_->Create({kServed, kOther}).ok());
     served_ = store_->Open(kServed).value();
   }
   /// Too large to wait outside of RocksDB.
@@ -209,6 +227,39 @@ TEST_F(DiskTrouble, EntriesAreAppliedWhileAnExportWaitsForRoom) {
   disk_->full = false;
   EXPECT_TRUE(applied.get().ok());
   EXPECT_EQ(exported.get().value()->applied(), At(3));
+}
+
+// The run: gets failed for ever, and the first merge ended the node, again after each start.
+TEST_F(DiskTrouble, ABadSectorIsDamageOfOneReplica) {
+  Open();
+  std::uint64_t index = 0;
+  const auto flush = [&](const std::vector<std::string>& keys) {
+    for (const std::string& key : keys) {
+      std::string value;
+      for (Random random(++index); value.size() < 9000;) value += std::to_string(random.Next());
+      ASSERT_TRUE(served_->Apply({{.key = key, .value = value}}, At(index), true).ok());
+    }
+    ASSERT_TRUE(served_->Flush().ok());
+  };
+  flush({"a", "b", "c", "d", "e"});
+  for (const auto& file : std::filesystem::directory_iterator(scratch_.options().dir)) {
+    if (file.path().extension() != ".sst" || NumberOf(file.path()) < disk_->bad_table) continue;
+    disk_->bad_table = NumberOf(file.path());
+    disk_->bad_byte = file.file_size() / 2;
+  }
+  const auto get_after_a_start = [this](int bad_reads) {
+    disk_->bad_reads = 0;
+    Open({}, /*creates=*/false);
+    disk_->bad_reads = bad_reads;
+    return served_->Get("c", storage::ReadDepth::kDisk).status().code();
+  };
+  EXPECT_EQ(get_after_a_start(1), Code::kOk);
+  EXPECT_EQ(get_after_a_start(1'000'000), Code::kCorruption);
+  EXPECT_TRUE(served_->Get("e", storage::ReadDepth::kDisk).ok());
+  for (int i = 0; i < 6; ++i) flush({"0", "z"});
+  EXPECT_TRUE(Await([this] { return served_->damage().code() == Code::kCorruption; }, kPatience));
+  flush({"0", "z"});
+  EXPECT_TRUE(store_->health().ok()) << store_->health().ToString();
 }
 
 // [member.damage-believed]
