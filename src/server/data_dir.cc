@@ -81,7 +81,9 @@ void AddLife(std::uint64_t boot, proto::Lineage* lineage) {
   life->set_boot(boot);
   while (life->nonce() == 0) life->set_nonce(Draw());
   auto* lives = lineage->mutable_lives();
-  lives->DeleteSubrange(0, std::max(0, lives->size() - kLivesMax));
+  // [identity.old-copy]: who was found out does not outgrow that by being started again and again.
+  const int kept_first = lineage->refused_by() != 0 ? 1 : 0;
+  lives->DeleteSubrange(kept_first, std::max(0, lives->size() - kLivesMax));
 }
 
 }  // namespace

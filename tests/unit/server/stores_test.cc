@@ -182,6 +182,29 @@ TEST_F(StoresTest, TwoStartsFromOneStateCanBeToldApart) {
   EXPECT_EQ(first.lives(2).nonce(), second.lives(2).nonce());
 }
 
+// The run: a supervisor starts it until the start that its peer knows is older than all that it
+// shows.
+TEST_F(StoresTest, ARefusedCopyKeepsItsOldestStart) {
+  OpenDir();
+  ASSERT_TRUE(Open().ok());
+  proto::Identity identity = dir_->identity();
+  const std::uint64_t oldest = identity.lineage().lives(0).boot();
+  while (identity.lineage().lives_size() < 256) {
+    identity.set_boot(identity.boot() + 1);
+    proto::Life* life = identity.mutable_lineage()->add_lives();
+    life->set_boot(identity.boot());
+    life->set_nonce(7);
+  }
+  for (const std::uint32_t refused_by : {2U, 0U}) {
+    identity.mutable_lineage()->set_refused_by(refused_by);
+    ASSERT_TRUE(dir_->Replace(identity).ok());
+    OpenDir();
+    ASSERT_TRUE(Open().ok());
+    EXPECT_EQ(dir_->identity().lineage().lives_size(), 256);
+    EXPECT_EQ(dir_->identity().lineage().lives(0).boot(), refused_by != 0 ? oldest : oldest + 1);
+  }
+}
+
 // The run: an operator brings back last week's copy of the log alone. It is whole by itself.
 TEST_F(StoresTest, AnOldCopyOfTheLog) {
   fs::copy(path_ / "log", scratch_ / "copy", fs::copy_options::recursive);
