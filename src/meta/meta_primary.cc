@@ -72,14 +72,18 @@ void MetaPrimary::Stop() {
   stopped_ = true;
 }
 
+// A process that was suspended has not heard anybody meanwhile.
+MonotonicTime MetaPrimary::AskedSince(MonotonicTime now) const {
+  return ticked_at_ != kNever && now - ticked_at_ > kTickMax ? now : since_;
+}
+
 void MetaPrimary::Tick() {
   if (!term_) {
     ticking_ = false;
     return;
   }
   const MonotonicTime now = services_.control->Now();
-  // A process that was suspended has not heard anybody meanwhile.
-  if (ticked_at_ != kNever && now - ticked_at_ > kTickMax) since_ = now;
+  since_ = AskedSince(now);
   ticked_at_ = now;
   if (state_ == nullptr) {
     Load();
@@ -142,7 +146,8 @@ void MetaPrimary::OnAddress(const env::PeerIdentity& from, const std::string& ad
 }
 
 void MetaPrimary::Reconcile() {
-  steps_ = meta::Reconcile(*state_, reports_, misplaced_.shards(), since_, services_.control->Now(),
+  const MonotonicTime now = services_.control->Now();
+  steps_ = meta::Reconcile(*state_, reports_, misplaced_.shards(), AskedSince(now), now,
                            options_.reconciler);
   std::vector<std::string> events = std::exchange(happened_, {});
   if (steps_.next) {
@@ -160,7 +165,7 @@ void MetaPrimary::LookAround() {
   const MonotonicTime now = services_.control->Now();
   if (looked_around_at_ != kNever && now - looked_around_at_ < kLookPause) return;
   looked_around_at_ = now;
-  std::vector<std::string> lines = chronicle_.Look(state_->map, reports_, since_, now);
+  std::vector<std::string> lines = chronicle_.Look(state_->map, reports_, AskedSince(now), now);
   // Where there is one list, what operators did stays longer without them.
   if (state_->map.feature_level < features::kTwoEventLists) {
     for (const std::string& line : lines) services_.log_line("meta: " + line);

@@ -148,6 +148,9 @@ class MetaPrimary {
   void OnNotWritten(const Status& status);
   void Submit(proto::Request request, OnResponse then);
   proto::MetaReply Joined() const;
+  /// since_, also where the process was suspended after the last tick.
+  [[nodiscard]] MonotonicTime AskedSince(MonotonicTime now) const;
+  [[nodiscard]] Duration SinceHeard(NodeId node) const;
   /// Who was not heard for so long that it does not merely restart.
   [[nodiscard]] std::set<NodeId> Silent() const;
 

@@ -111,11 +111,12 @@ void MetaPrimary::Run(Task task) {
   switch (request.body_case()) {
     case proto::MetaRequest::kGetState: {
       // What it has not heard yet would look as if it were dead.
-      if (!AllAreHeard() && services_.control->Now() - since_ < kFirstReports) {
+      const MonotonicTime now = services_.control->Now();
+      if (!AllAreHeard() && now - since_ < kFirstReports) {
         return answer(NotReady());
       }
       proto::MetaReply reply;
-      FillState(*state_, reports_, steps_, services_.self, since_, services_.control->Now(),
+      FillState(*state_, reports_, steps_, services_.self, AskedSince(now), now,
                 options_.reconciler.repair_after, reply.mutable_state());
       return answer(std::move(reply));
     }
@@ -123,8 +124,7 @@ void MetaPrimary::Run(Task task) {
     case proto::MetaRequest::kTransfer:
       return RunTransfer(request.who(), request.transfer(), answer);
     case proto::MetaRequest::kJoin: {
-      const Duration unresponsive =
-          reports_.SinceHeard(NodeId(request.join().node()), since_, services_.control->Now());
+      const Duration unresponsive = SinceHeard(NodeId(request.join().node()));
       change = Join(*state_, request.join(), unresponsive > kDeadForSure);
       break;
     }
@@ -193,11 +193,15 @@ void MetaPrimary::RunChangeAccess(const Task& task) {
        });
 }
 
+Duration MetaPrimary::SinceHeard(NodeId node) const {
+  const MonotonicTime now = services_.control->Now();
+  return reports_.SinceHeard(node, AskedSince(now), now);
+}
+
 std::set<NodeId> MetaPrimary::Silent() const {
   std::set<NodeId> unresponsive;
   for (const ring::NodeInfo& node : state_->map.nodes) {
-    const Duration since = reports_.SinceHeard(node.id, since_, services_.control->Now());
-    if (since > kDeadForSure) unresponsive.insert(node.id);
+    if (SinceHeard(node.id) > kDeadForSure) unresponsive.insert(node.id);
   }
   return unresponsive;
 }

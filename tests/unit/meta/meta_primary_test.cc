@@ -440,6 +440,20 @@ TEST_F(MetaPrimaryTest, WhoHasJustJoinedIsNotDead) {
   EXPECT_TRUE(replies_[2].ok()) << "the first was never heard: " << replies_[2].ToString();
 }
 
+// The request is read before the tick that would have noticed the suspend.
+TEST_F(MetaPrimaryTest, NobodyIsDeadForThatThePrimaryWasSuspended) {
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  Join(1);
+  AnswerAll();
+  loop_.Hang(1h);
+  Join(2);
+  AnswerAll();
+  ASSERT_EQ(replies_.size(), 2U);
+  EXPECT_TRUE(replies_[0].ok()) << replies_[0].ToString();
+  EXPECT_EQ(replies_[1].code(), Code::kInvalidArgument) << "both run as node 9";
+}
+
 // The run: a client that is no node says that node 4 is at an address where nobody is, and nobody
 // finds node 4 any more.
 TEST_F(MetaPrimaryTest, ANodeJoinsOnlyWhereItAnswers) {
