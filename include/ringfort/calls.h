@@ -390,7 +390,7 @@ struct CallFigures {
   std::uint64_t failed = 0;
   /// Requests that were sent for them.
   std::uint64_t attempts = 0;
-  /// Of all calls together.
+  /// Of all calls together. Begins again at 0 where it would overflow.
   std::chrono::nanoseconds time{0};
   /// How many calls took no longer than that, as histograms of Prometheus have it; `calls` is the
   /// last, without a bound.

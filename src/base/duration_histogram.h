@@ -32,17 +32,18 @@ class DurationHistogram {
   struct Counts {
     /// One for each bound, and those above the last. Not cumulative.
     std::array<std::uint64_t, kBounds.size() + 1> in_bucket{};
+    /// Begins again at 0 after 292 years, which a thousand at a time take a hundred days to make.
     std::chrono::nanoseconds sum{0};
 
     Counts& operator+=(const Counts& more) {
       for (std::size_t i = 0; i < in_bucket.size(); ++i) in_bucket[i] += more.in_bucket[i];
-      sum += more.sum;
+      sum = Wrapped(Unsigned(sum) + Unsigned(more.sum));
       return *this;
     }
     /// `earlier` was read of the same histogram.
     Counts& operator-=(const Counts& earlier) {
       for (std::size_t i = 0; i < in_bucket.size(); ++i) in_bucket[i] -= earlier.in_bucket[i];
-      sum -= earlier.sum;
+      sum = Wrapped(Unsigned(sum) - Unsigned(earlier.sum));
       return *this;
     }
     [[nodiscard]] std::uint64_t count() const {
@@ -72,9 +73,7 @@ class DurationHistogram {
                                     [duration](Duration most) { return duration <= most; });
     in_bucket_[static_cast<std::size_t>(bound - kBounds.begin())].fetch_add(
         1, std::memory_order_relaxed);
-    sum_ns_.fetch_add(static_cast<std::uint64_t>(
-                          std::chrono::duration_cast<std::chrono::nanoseconds>(duration).count()),
-                      std::memory_order_relaxed);
+    sum_ns_.fetch_add(Unsigned(duration), std::memory_order_relaxed);
   }
 
   [[nodiscard]] Counts Read() const {
@@ -82,11 +81,18 @@ class DurationHistogram {
     for (std::size_t i = 0; i < in_bucket_.size(); ++i) {
       counts.in_bucket[i] = in_bucket_[i].load(std::memory_order_relaxed);
     }
-    counts.sum = std::chrono::nanoseconds(sum_ns_.load(std::memory_order_relaxed));
+    counts.sum = Wrapped(sum_ns_.load(std::memory_order_relaxed));
     return counts;
   }
 
  private:
+  static std::uint64_t Unsigned(std::chrono::nanoseconds time) {
+    return static_cast<std::uint64_t>(time.count());
+  }
+  static std::chrono::nanoseconds Wrapped(std::uint64_t ns) {
+    return std::chrono::nanoseconds(static_cast<std::int64_t>(ns & INT64_MAX));
+  }
+
   std::array<std::atomic<std::uint64_t>, kBounds.size() + 1> in_bucket_{};
   std::atomic<std::uint64_t> sum_ns_{0};
 };

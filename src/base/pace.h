@@ -1,6 +1,7 @@
 // How often something may happen, by who does it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <unordered_map>
 
@@ -19,6 +20,9 @@ class Pace {
   /// It has happened, or will in its turn.
   void Count(std::uint64_t who, MonotonicTime now);
 
+  /// How many it remembers.
+  [[nodiscard]] std::size_t size() const { return debts_.size(); }
+
  private:
   /// Null for 0. One that all share for whom there is no more room.
   MonotonicTime* DebtOf(std::uint64_t who, MonotonicTime now);
@@ -27,6 +31,8 @@ class Pace {
   Duration pause_;
   /// Until when each has done more than the pace allows; forgotten after that.
   std::unordered_map<std::uint64_t, MonotonicTime> debts_;
+  /// With so many, those that are over are forgotten.
+  std::size_t sweep_at_ = 0;
 };
 
 }  // namespace ringfort

@@ -44,3 +44,8 @@ groups:
         annotations:
           summary: "one sync in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
           runbook: "Each put waits for the disks of a majority. See what else writes to this disk, or replace it."
+      - alert: RingfortCertificateEnds
+        expr: ringfort_certificate_expires_in_seconds < 21 * 86400
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          runbook: "Put a new one into its --tls directory: ringfortctl help certs node. Those of clients that were made with it end, too."

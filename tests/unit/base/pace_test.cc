@@ -26,5 +26,12 @@ TEST(Pace, NobodyHasNone) {
   EXPECT_EQ(pace.WaitOf(0, kPaceStart), Duration(0));
 }
 
+// Each replica has one, and kept 4,096 connections that had ended long ago.
+TEST(Pace, ForgetsWhoCameLongAgo) {
+  Pace pace(1, milliseconds(10));
+  for (int who = 1; who < 4000; ++who) pace.Count(who, kPaceStart + std::chrono::hours(who));
+  EXPECT_LE(pace.size(), 16U);
+}
+
 }  // namespace
 }  // namespace ringfort

@@ -345,6 +345,8 @@ TEST(Findings, ReplicasSuspectOrQuarantined) {
   Sample damaged;
   damaged.reports[0].status->counters = {{"replicas_quarantined", 2}, {"requests", 9}};
   ExpectOne(damaged, Severity::kWarning, "node 1 has quarantined 2 replicas", "lost something");
+  damaged.reports[0].status->uptime = std::chrono::hours(25);
+  ExpectOne(damaged, Severity::kNote, "node 1 has quarantined 2 replicas", "lost something");
 }
 
 TEST(Findings, DamagedCopiesAndWhatTheirRepairTakes) {

@@ -46,6 +46,7 @@ tests:
       - {series: 'ringfort_disk_free_bytes{instance="a"}', values: '100000-100x120'}
       - {series: 'ringfort_disk_reserve_bytes{instance="a"}', values: '70000x120'}
       - {series: 'ringfort_replicas_damaged{instance="a"}', values: '2x120'}
+      - {series: 'ringfort_certificate_expires_in_seconds{instance="a"}', values: '1814400x9 1728000x9'}
       - {series: 'ringfort_log_sync_duration_seconds_bucket{instance="a", le="0.1"}', values: '0+0x120'}
       - {series: 'ringfort_log_sync_duration_seconds_bucket{instance="a", le="0.2"}', values: '0+100x120'}
       - {series: 'ringfort_log_sync_duration_seconds_bucket{instance="a", le="+Inf"}', values: '0+100x120'}
@@ -72,3 +73,11 @@ tests:
             exp_annotations:
               summary: "one sync in a hundred takes 199ms on a"
               runbook: "Each put waits for the disks of a majority. See what else writes to this disk, or replace it."
+      - {eval_time: 5m, alertname: RingfortCertificateEnds}
+      - eval_time: 15m
+        alertname: RingfortCertificateEnds
+        exp_alerts:
+          - exp_labels: {instance: a}
+            exp_annotations:
+              summary: "the certificate of a ends in 20d 0h 0m 0s"
+              runbook: "Put a new one into its --tls directory: ringfortctl help certs node. Those of clients that were made with it end, too."

@@ -80,6 +80,17 @@ proto::NodeStatus SomeStatus() {
   return status;
 }
 
+TEST(Metrics, ASumOfTimesNeverTurnsNegative) {
+  DurationHistogram times;
+  times.Count(Duration::max());
+  DurationHistogram::Counts before = times.Read();
+  times.Count(microseconds(1));
+  DurationHistogram::Counts after = times.Read();
+  EXPECT_EQ(after.sum.count(), 999);
+  EXPECT_EQ((after -= before).sum, microseconds(1));
+  EXPECT_EQ((before += after).sum.count(), 999);
+}
+
 Figures SomeFigures() {
   DurationHistogram times;
   times.Count(microseconds(50));

@@ -291,7 +291,9 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool a
                            name + " runs from an old copy of its data directory", why, what_to_do});
     }
     if (counter.name != "replicas_quarantined") continue;
-    findings->push_back({Severity::kWarning,
+    // That was at its start. If one still lacks, its shard's findings say so.
+    const bool is_old = report.status->uptime > std::chrono::hours(24);
+    findings->push_back({is_old ? Severity::kNote : Severity::kWarning,
                          name + " has quarantined " + Plural(counter.value, "replica"),
                          "their log lost something; they are built anew from the other replicas",
                          "look at its log and its disk; replace the disk if it goes on"});
