@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,6 +52,8 @@ std::uint64_t DigestOf(const replica::Replica& replica) {
 /// What one loop knows.
 struct Part {
   proto::NodeStatus replicas;
+  /// Of BusiestOf, in place of `replicas`: by their load.
+  std::multimap<std::uint64_t, proto::ReplicaStatus, std::greater<>> busiest;
   std::uint64_t digest = 0;
   /// What the newest entries of their logs take in memory.
   std::uint64_t log_bytes = 0;
@@ -89,9 +92,18 @@ Part BusiestOf(ShardLoop& loop, std::size_t count) {
   if (leading.size() > count) leading.resize(count);
   std::size_t no_keys = 0;
   for (const auto& [load, replica] : leading) {
-    replica->FillStatus(part.replicas.add_replicas(), loop.Now(), &no_keys);
+    replica->FillStatus(&part.busiest.emplace(load, proto::ReplicaStatus())->second, loop.Now(),
+                        &no_keys);
   }
   return part;
+}
+
+void AddBusiest(const std::vector<Part>& parts, std::size_t count, proto::NodeStatus* status) {
+  decltype(Part::busiest) all;
+  for (const Part& part : parts) all.insert(part.busiest.begin(), part.busiest.end());
+  for (auto one = all.begin(); one != all.end() && count > 0; ++one, --count) {
+    *status->add_replicas() = std::move(one->second);
+  }
 }
 
 }  // namespace
@@ -123,11 +135,10 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
     if (asked.busiest() > 0 && is_known) return reply(StatusWith(glance_.replicas, asked));
     const LoopSet& loops = replicas_.loops();
     const std::size_t key_bytes = asked.hot_keys() ? kHotKeyBytesMax / loops.size() : 0;
-    const std::size_t busiest = (asked.busiest() + loops.size() - 1) / loops.size();
     const std::string waited_for = waiting_for_.Get();
     Gather<Part>(
         services_.loops.front(), loops.all(),
-        [meta = loops.meta_shard(), key_bytes, busiest](ShardLoop& loop) {
+        [meta = loops.meta_shard(), key_bytes, busiest = asked.busiest()](ShardLoop& loop) {
           return busiest > 0 ? BusiestOf(loop, busiest) : ReplicasOf(loop, meta, key_bytes);
         },
         [this, asked, now, waited_for, reply](const std::vector<Part>& parts) {
@@ -135,6 +146,7 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
           std::uint64_t digest = 0;
           std::uint64_t log_bytes = 0;
           std::uint64_t quiesced = 0;
+          AddBusiest(parts, asked.busiest(), &replicas);
           for (const Part& part : parts) {
             replicas.MergeFrom(part.replicas);
             digest += part.digest;

@@ -10,6 +10,9 @@ namespace {
 /// A clock that was set back is believed after so long, and after twice as long at the latest.
 constexpr Duration kHeardFor = std::chrono::seconds(10);
 
+/// What was heard goes on by this machine's clock, and becomes a second vote of that.
+constexpr Duration kRememberedFor = std::chrono::hours(1);
+
 std::int64_t Microseconds(MonotonicTime now) {
   return std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
 }
@@ -50,6 +53,9 @@ std::uint64_t ClusterClock::Look(MonotonicTime now) {
       1, std::chrono::duration_cast<std::chrono::microseconds>(wall_->Now().time_since_epoch())
              .count());
   own_ = shown - Microseconds(now);
+  for (auto& [peer, heard] : peers_) {
+    if (heard.since != kNever && now - heard.since > kRememberedFor) heard = {};
+  }
   Publish();
   return static_cast<std::uint64_t>(shown);
 }

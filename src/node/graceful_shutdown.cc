@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 #include <utility>
 
 #include "node/gather.h"
@@ -143,22 +144,40 @@ void GracefulShutdown::HandOverAll(std::function<void(std::size_t unsettled)> th
       then);
 }
 
-void AnswerLeave(env::Loop* control, env::Transport* transport, std::vector<ShardLoop*> loops,
-                 NodeId leaver, std::uint64_t round) {
+bool LeaveAnswers::GoesBefore(NodeId node, NodeId leaver, MonotonicTime now) const {
+  const Asker& asker = askers_.at(node);
+  if (node == leaver) return false;
+  return asker.freed_at > now - kAllNoticed ||
+         (node < leaver && asker.asked_at > now - kAllNoticed);
+}
+
+void LeaveAnswers::Answer(const std::vector<ShardLoop*>& loops, NodeId leaver,
+                          std::uint64_t round) {
+  askers_[leaver].asked_at = control_->Now();
+  const auto going_before = [this, leaver] {
+    std::set<NodeId> nodes;
+    for (const auto& [node, asker] : askers_) {
+      if (GoesBefore(node, leaver, control_->Now())) nodes.insert(node);
+    }
+    return nodes;
+  };
+  const std::set<NodeId> going = going_before();
   SumOverLoops(
-      control, loops,
-      [leaver](ShardLoop& loop) {
+      control_, loops,
+      [leaver, going](ShardLoop& loop) {
         std::size_t needed_by = 0;
-        const auto is_heard = [&loop](NodeId node) { return loop.IsHeard(node); };
-        loop.ForEach(
-            [&](replica::Replica& replica) { needed_by += replica.Needs(leaver, is_heard); });
+        const auto stays = [&](NodeId node) { return loop.IsHeard(node) && !going.contains(node); };
+        loop.ForEach([&](replica::Replica& replica) { needed_by += replica.Needs(leaver, stays); });
         return needed_by;
       },
-      [transport, leaver, round](std::size_t needed_by) {
+      [this, leaver, round, going, going_before](std::size_t needed_by) {
+        // The loops have counted on one who goes by now. It asks again.
+        if (!std::ranges::includes(going, going_before())) return;
+        if (needed_by == 0) askers_[leaver].freed_at = control_->Now();
         proto::PeerMessage message;
         message.mutable_leave_answer()->set_needed_by(static_cast<std::uint32_t>(needed_by));
         message.mutable_leave_answer()->set_round(round);
-        transport->Send(leaver, env::Lane::kLiveness, message.SerializeAsString());
+        transport_->Send(leaver, env::Lane::kLiveness, message.SerializeAsString());
       });
 }
 

@@ -63,8 +63,28 @@ class GracefulShutdown {
   MonotonicTime listens_since_ = kNever;
 };
 
-/// Answers a peer's LeaveQuestion, once all loops have counted. Called on the control loop.
-void AnswerLeave(env::Loop* control, env::Transport* transport, std::vector<ShardLoop*> loops,
-                 NodeId leaver, std::uint64_t round);
+/// The other side: tells peers whether they are needed, and lets no two count on each other
+/// [shutdown.needed]. Of the control loop.
+class LeaveAnswers {
+ public:
+  LeaveAnswers(env::Loop* control, env::Transport* transport)
+      : control_(control), transport_(transport) {}
+
+  /// Answers a LeaveQuestion, once all loops have counted.
+  void Answer(const std::vector<ShardLoop*>& loops, NodeId leaver, std::uint64_t round);
+
+ private:
+  struct Asker {
+    MonotonicTime asked_at = kNever;
+    /// When it was last told that no shard needs it.
+    MonotonicTime freed_at = kNever;
+  };
+
+  [[nodiscard]] bool GoesBefore(NodeId node, NodeId leaver, MonotonicTime now) const;
+
+  env::Loop* const control_;
+  env::Transport* const transport_;
+  std::map<NodeId, Asker> askers_;
+};
 
 }  // namespace ringfort::node

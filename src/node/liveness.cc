@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kSentMax = 64;
 // After so many without an answer the link may be dead, and TCP would find out late.
 constexpr int kUnansweredMax = 3;
+// An answer that took longer says nothing of the network: a machine was suspended.
+constexpr Duration kRoundTripMax = std::chrono::minutes(1);
 
 /// One object, so that "nobody again" is seen without a look inside.
 const LedShardsPtr& Nobody() {
@@ -116,9 +118,11 @@ bool Liveness::IsShuttingDown(NodeId node) const {
   return peer != nullptr && peer->shutting_down.load();
 }
 
-void Liveness::OnLoops(const std::function<void(ShardLoop&)>& call) {
+template <typename Call>
+void Liveness::OnLoops(const Call& call, When when) {
   for (ShardLoop* loop : services_.loops) {
-    loop->loop()->Post([loop, call] { call(*loop); });
+    env::Task news = [loop, call] { call(*loop); };
+    when == When::kNow ? loop->inbox().Post(std::move(news)) : loop->inbox().Keep(std::move(news));
   }
 }
 
@@ -266,7 +270,8 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
   Peer* peer = Find(from.node);
   if (peer == nullptr || ack.boot() != boot_.value()) return;
   peer->unanswered_beats = 0;
-  peer->acknowledged_at_ns = services_.control->Now().time_since_epoch().count();
+  const MonotonicTime now = services_.control->Now();
+  peer->acknowledged_at_ns = now.time_since_epoch().count();
   while (!peer->sent.empty() && peer->sent.front().sequence < ack.sequence())
     peer->sent.pop_front();
   if (peer->sent.empty() || peer->sent.front().sequence != ack.sequence()) return;
@@ -274,10 +279,11 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
   peer->sent.pop_front();
   constexpr std::int64_t kWeight = 8;
   const Duration held = std::chrono::microseconds(ack.held_us());
-  const std::int64_t took =
-      std::max(AcknowledgedAt(from.node) - sent.at - held, Duration(0)).count();
+  const std::int64_t took = std::max(now - sent.at - held, Duration(0)).count();
   const std::int64_t before = peer->round_trip_ns;
-  peer->round_trip_ns = before == 0 ? took : before + (took - before) / kWeight;
+  if (now - sent.at < kRoundTripMax) {
+    peer->round_trip_ns = before == 0 ? took : before + (took - before) / kWeight;
+  }
   if (ack.needs_list()) {
     peer->acknowledged_version = 0;
     SendSoon();
@@ -303,7 +309,9 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
     }
     acknowledged.named = std::move(named);
   }
-  OnLoops([from, acknowledged](ShardLoop& loop) { loop.OnAcknowledged(from, acknowledged); });
+  OnLoops(
+      [from, now, acknowledged](ShardLoop& loop) { loop.OnAcknowledged(from, now, acknowledged); },
+      names.empty() ? When::kOnceAwake : When::kNow);
 }
 
 // The following side.
@@ -348,9 +356,9 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   } else {
     services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
   }
-  OnLoops([node = from.node, list = peer->their_list, named](ShardLoop& loop) {
-    loop.OnHeartbeat(node, list, named);
-  });
+  OnLoops([node = from.node, now, list = peer->their_list,
+           named](ShardLoop& loop) { loop.OnHeartbeat(node, now, list, named); },
+          When::kOnceAwake);
 }
 
 Liveness::List Liveness::NameNotFollowed(Peer* peer, MonotonicTime now,

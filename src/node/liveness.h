@@ -178,8 +178,10 @@ class Liveness {
   /// Those of the peer's list that are not followed, which are also named in `ack`.
   List NameNotFollowed(Peer* peer, MonotonicTime now, proto::HeartbeatAck* ack) const;
   void TakeList(Peer* peer, const env::PeerIdentity& from, const proto::Heartbeat& heartbeat);
-  /// Runs the call on every shard loop.
-  void OnLoops(const std::function<void(ShardLoop&)>& call);
+  enum class When : std::uint8_t { kNow, kOnceAwake };
+  /// Runs `call(ShardLoop&)` on every shard loop.
+  template <typename Call>
+  void OnLoops(const Call& call, When when = When::kNow);
 
   const LivenessOptions options_;
   const NodeId self_;

@@ -33,7 +33,7 @@ Node::Node(NodeOptions options, ring::ClusterConfig config, proto::Identity iden
       self_(SelfOf(identity, options_.knows)),
       started_at_(Now()),
       random_(SeededBy(self_)),
-      refusals_(services_.log_line),
+      refusals_(services_.loops.front(), services_.log_line),
       denials_("refused a client's request", /*lines_per_second=*/1, services_.log_line),
       tokens_("took a token", /*lines_per_second=*/20, services_.log_line),
       waiting_for_(services_.log_line),

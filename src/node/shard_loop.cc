@@ -40,11 +40,11 @@ std::vector<T> TakeAll(std::vector<T>* from) {
 ShardLoop::ShardLoop(ShardLoopOptions options, Services services)
     : options_(options),
       services_(std::move(services)),
-      turned_at_ns_(services_.loop->Now().time_since_epoch().count()) {}
+      inbox_(services_.loop),
+      ticked_at_(services_.loop->Now()) {}
 
 bool ShardLoop::Hangs(MonotonicTime now) const {
-  const MonotonicTime turned_at{Duration(turned_at_ns_.load(std::memory_order_relaxed))};
-  return now - turned_at > options_.stall_max / 2;
+  return now - ticked_at_.load(std::memory_order_relaxed) > options_.stall_max / 2;
 }
 
 void ShardLoop::Start() {
@@ -54,15 +54,16 @@ void ShardLoop::Start() {
 void ShardLoop::Tick() {
   idle_timer_ = 0;
   if (stopped_) return;
+  inbox_.Read();
   const MonotonicTime now = Now();
-  turned_at_ns_.store(now.time_since_epoch().count(), std::memory_order_relaxed);
+  ticked_at_.store(now, std::memory_order_relaxed);
   if (services_.log->stalled_for() > options_.stall_max) {
     ForEach([now](replica::Replica& replica) {
       if (replica.raft().role() == raft::Role::kPrimary) replica.StepDown(now);
     });
   }
   HandOverWhenFull(now);
-  LookAtPeers(now);
+  const MonotonicTime overdue_at = LookAtPeers(now);
   const std::vector<Slot*> active = std::exchange(active_, {});
   for (Slot* slot : active) {
     NoteActivity();
@@ -74,7 +75,8 @@ void ShardLoop::Tick() {
   }
   for (const auto& [shard, seeding] : seedings_) seeding->Tick();
   if (active_.empty()) {
-    idle_timer_ = services_.loop->RunAt(NextMultiple(now, options_.idle_tick), [this] { Tick(); });
+    const MonotonicTime next = std::min(NextMultiple(now, options_.idle_tick), overdue_at);
+    idle_timer_ = services_.loop->RunAt(next, [this] { Tick(); });
   } else {
     services_.loop->RunAt(now + options_.tick, [this] { Tick(); });
   }
@@ -83,8 +85,7 @@ void ShardLoop::Tick() {
 void ShardLoop::EndIdleness() {
   if (idle_timer_ == 0) return;
   services_.loop->Cancel(idle_timer_.exchange(0));
-  const MonotonicTime ticked_at{Duration(turned_at_ns_.load(std::memory_order_relaxed))};
-  services_.loop->RunAt(std::max(Now(), ticked_at + options_.tick), [this] { Tick(); });
+  services_.loop->RunAt(std::max(Now(), ticked_at_.load() + options_.tick), [this] { Tick(); });
 }
 
 // A primary whose disk is full would refuse what another may still take.
@@ -98,13 +99,21 @@ void ShardLoop::HandOverWhenFull(MonotonicTime now) {
   });
 }
 
-void ShardLoop::LookAtPeers(MonotonicTime now) {
+MonotonicTime ShardLoop::LookAtPeers(MonotonicTime now) {
+  MonotonicTime next = kForever;
   for (auto& [node, peer] : peers_) {
-    const int overdue = (IsOverdue(peer.heartbeat_at, now) ? 1 : 0) +
-                        (IsOverdue(peer.acknowledged_at, now) ? 1 : 0);
+    int overdue = 0;
+    for (const MonotonicTime heard_at : {peer.heartbeat_at, peer.acknowledged_at}) {
+      if (IsOverdue(heard_at, now)) {
+        ++overdue;
+      } else if (heard_at != kNever) {
+        next = std::min(next, heard_at + options_.peer_unheard_max + Duration(1));
+      }
+    }
     if (overdue > peer.overdue) ActivateAll();
     peer.overdue = overdue;
   }
+  return next;
 }
 
 // Who keeps it in its role must be heard of: the primary's node, or a majority's. As long as that
@@ -135,9 +144,14 @@ bool ShardLoop::Hears(NodeId node, MonotonicTime Peer::*heard_at, MonotonicTime 
          !IsOverdue(peer->second.*heard_at, now);
 }
 
+bool ShardLoop::IsHeard(NodeId node) {
+  inbox_.Read();
+  return Hears(node, &Peer::acknowledged_at, Now());
+}
+
 // A snapshot for who is dead or frozen would hold its turn as long as the sender is patient.
 std::shared_ptr<const void> ShardLoop::TakeSnapshotSlot(NodeId to) {
-  return Hears(to, &Peer::acknowledged_at, Now()) ? services_.take_snapshot_slot() : nullptr;
+  return IsHeard(to) ? services_.take_snapshot_slot() : nullptr;
 }
 
 void ShardLoop::Activate(Slot* slot) {
@@ -390,6 +404,7 @@ bool ShardLoop::Counts(Given* given, const LedShardsPtr& led, const LedShardsPtr
 
 // By the shard's members, not by the node's peers: those may be hundreds.
 void ShardLoop::Refresh(Slot* slot) {
+  inbox_.Read();
   replica::Replica& replica = *slot->replica;
   const raft::Raft& raft = replica.raft();
   const bool leads = raft.role() == raft::Role::kPrimary;
@@ -419,11 +434,11 @@ void ShardLoop::Refresh(Slot* slot) {
   });
 }
 
-void ShardLoop::OnHeartbeat(NodeId from, LedShardsPtr led, LedShardsPtr named) {
+void ShardLoop::OnHeartbeat(NodeId from, MonotonicTime at, LedShardsPtr led, LedShardsPtr named) {
   Peer& peer = peers_[from];
   peer.led = std::move(led);
   peer.named = std::move(named);
-  peer.heartbeat_at = Now();
+  peer.heartbeat_at = at;
   peer.heartbeat_as = ++heard_;
 }
 
@@ -435,12 +450,12 @@ void ShardLoop::OnUnlisted(NodeId from, const LedShards& unlisted) {
   }
 }
 
-void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, Acknowledged acknowledged) {
-  const MonotonicTime now = Now();
+void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, MonotonicTime at,
+                               Acknowledged acknowledged) {
   Peer& peer = peers_[from.node];
   peer.identity = from;
   peer.acknowledged = std::move(acknowledged);
-  peer.acknowledged_at = now;
+  peer.acknowledged_at = at;
   peer.acknowledged_as = ++heard_;
   const LedShards& led = *peer.acknowledged.led;
   for (std::size_t i = 0; i < peer.acknowledged.named->size(); ++i) {
@@ -451,7 +466,7 @@ void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, Acknowledged ackno
         std::binary_search(led.begin(), led.end(), std::pair(shard, replica->raft().term()));
     if (!current) continue;
     replica->OnReportedNotFollowing(from, term, peer.acknowledged.hosted[i],
-                                    peer.acknowledged.sent_at, now);
+                                    peer.acknowledged.sent_at, Now());
   }
 }
 

@@ -19,6 +19,7 @@
 #include "base/time.h"
 #include "env/loop.h"
 #include "env/transport.h"
+#include "node/inbox.h"
 #include "raft/message.h"
 #include "replica/replica.h"
 #include "replica/seeding.h"
@@ -45,8 +46,9 @@ struct Acknowledged {
 
 struct ShardLoopOptions {
   Duration tick = std::chrono::milliseconds(20);
-  /// While all replicas are quiesced: between two looks at the disk and the peers.
-  Duration idle_tick = std::chrono::milliseconds(50);
+  /// While all replicas are quiesced: between two looks at the disk and the peers, unless a peer
+  /// becomes overdue before. Well below half of stall_max, from where a loop hangs.
+  Duration idle_tick = std::chrono::milliseconds(100);
   /// A log write that takes longer than this makes the node lead nothing [liveness.stalled-disk].
   Duration stall_max = std::chrono::milliseconds(600);
   /// One message to a peer has at most so many bytes, or carries a single append.
@@ -116,6 +118,9 @@ class ShardLoop final : public replica::Host {
   ShardLoop(ShardLoopOptions options, Services services);
 
   [[nodiscard]] env::Loop* loop() { return services_.loop; }
+  /// For what heartbeats tell. It is read before each tick, and before a replica is refreshed.
+  /// Thread-safe.
+  [[nodiscard]] Inbox& inbox() { return inbox_; }
   /// Whether the loop has not turned for long. Thread-safe.
   [[nodiscard]] bool Hangs(MonotonicTime now) const;
   /// Whether all its replicas are quiesced. Thread-safe.
@@ -140,21 +145,20 @@ class ShardLoop final : public replica::Host {
   void Seed(NodeId from, proto::SnapshotMessage message);
   /// What became of the replica that was to be made of such a snapshot.
   void OnSeeded(ShardId shard, const Status& status);
-  /// A heartbeat of `from` listed `led`; `named` are those among them that were named in the
-  /// answer.
-  void OnHeartbeat(NodeId from, LedShardsPtr led, LedShardsPtr named);
+  /// A heartbeat of `from` came `at` that time and listed `led`; `named` are those among them that
+  /// were named in the answer. Looks at no replica.
+  void OnHeartbeat(NodeId from, MonotonicTime at, LedShardsPtr led, LedShardsPtr named);
   /// `from` led these in those terms and no longer lists them.
   void OnUnlisted(NodeId from, const LedShards& unlisted);
-  void OnAcknowledged(const env::PeerIdentity& from, Acknowledged acknowledged);
+  /// Looks at no replica but those that it names.
+  void OnAcknowledged(const env::PeerIdentity& from, MonotonicTime at, Acknowledged acknowledged);
   void OnNodeDown(NodeId node);
   void OnNodeConnected(NodeId node);
   /// Connection `dial` carries from now on what is sent to the node: replicas hear that the link is
   /// another before they can send on it.
   void OnLinked(NodeId node, env::DialNumber dial);
   /// Whether the node acknowledges heartbeats.
-  [[nodiscard]] bool IsHeard(NodeId node) const {
-    return Hears(node, &Peer::acknowledged_at, Now());
-  }
+  [[nodiscard]] bool IsHeard(NodeId node);
   /// How many replicas there are.
   [[nodiscard]] std::size_t size() const;
   /// How many replicas take part in no tick.
@@ -288,7 +292,8 @@ class ShardLoop final : public replica::Host {
   static bool Counts(Given* given, const LedShardsPtr& led, const LedShardsPtr& named,
                      ShardId shard, Term term);
   void HandOverWhenFull(MonotonicTime now);
-  void LookAtPeers(MonotonicTime now);
+  /// Returns when the next peer becomes overdue, if nothing is heard of it.
+  MonotonicTime LookAtPeers(MonotonicTime now);
   /// Whether the node's heartbeats, or its acknowledgements, come.
   [[nodiscard]] bool Hears(NodeId node, MonotonicTime Peer::*heard_at, MonotonicTime now) const;
   /// Whether the newest heartbeats of its primary's node name the follower's shard in its term.
@@ -311,6 +316,7 @@ class ShardLoop final : public replica::Host {
 
   const ShardLoopOptions options_;
   const Services services_;
+  Inbox inbox_;
   /// In the order in which their shards first came, never by address: equal events give equal runs.
   std::deque<Slot> slots_;
   /// By shard id; null where there never was a replica.
@@ -336,7 +342,7 @@ class ShardLoop final : public replica::Host {
   std::atomic<env::TimerId> idle_timer_ = 0;
   bool pass_posted_ = false;
   bool stopped_ = false;
-  std::atomic<std::int64_t> turned_at_ns_;
+  std::atomic<MonotonicTime> ticked_at_;
   std::atomic<std::uint64_t> activity_ = 0;
 };
 

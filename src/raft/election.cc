@@ -91,7 +91,7 @@ void Raft::ExtendVoteLockout(MonotonicTime until, ReplicaId to, Term term) {
 
 void Raft::OnHeartbeat(MonotonicTime now, ReplicaId primary, Term term) {
   if (term != this->term() || primary != primary_ || role_ == Role::kPrimary) return;
-  HeardOfPrimary(now, primary);
+  HeardOfPrimary(std::max(now, following_.primary_heard_at), primary);
 }
 
 void Raft::OnPrimaryDown(MonotonicTime now) {

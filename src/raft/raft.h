@@ -145,7 +145,8 @@ class Raft {
   /// lower id, which the member is to replace. It gets another, as a learner. False: that
   /// changes nothing.
   bool OnAbsent(ReplicaId member, Incarnation incarnation);
-  /// A node heartbeat of the primary's node listed this shard in `term`.
+  /// A node heartbeat of the primary's node listed this shard in `term`. `now` is when it came:
+  /// here and in OnPromise that may be before the time of an earlier call.
   void OnHeartbeat(MonotonicTime now, ReplicaId primary, Term term);
   /// The primary's process is gone, or its node no longer lists this shard [liveness.unlisted]:
   /// elect another soon.
@@ -217,6 +218,10 @@ class Raft {
   /// A primary that has committed in its term: it can answer [lease.first-commit].
   [[nodiscard]] bool serving() const {
     return role_ == Role::kPrimary && commit_ >= leading_.term_start;
+  }
+  /// A primary that has applied all entries of earlier terms.
+  [[nodiscard]] bool LeadsCaughtUp() const {
+    return role_ == Role::kPrimary && applied_ + 1 >= leading_.term_start;
   }
   /// The term in which this follower follows a primary [liveness.follow]: term synced, and the
   /// primary told.

@@ -14,7 +14,7 @@ void Raft::OnPromise(MonotonicTime now, ReplicaId from, Term term, MonotonicTime
       progress->state == Progress::State::kQuarantined) {
     return;
   }
-  progress->heard_at = now;
+  progress->heard_at = std::max(progress->heard_at, now);
   progress->promised_from = std::max(progress->promised_from, sent_at);
 }
 

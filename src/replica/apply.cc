@@ -212,9 +212,13 @@ void Replica::OnUnapplied(const Status& status) {
 void Replica::OnAppliedEntries(const std::vector<AppliedEntry>& applied) {
   session_time_ = machine_->session_time();
   session_count_ = machine_->session_count();
-  shard_time_ = machine_->shard_time();
+  const ShardTime before = std::exchange(shard_time_, machine_->shard_time());
   const MonotonicTime now = host_->Now();
-  clock_.Raise(now, shard_time_);
+  if (!raft_.LeadsCaughtUp()) {  // The stamps are another's [expiry.follower-clock].
+    if (shard_time_ > before) clock_.Set(now, shard_time_);
+    last_stamp_ = std::max(last_stamp_, session_time_);
+    if (leads_) host_->Wake(this);  // Writes may wait for this.
+  }
   for (const AppliedEntry& entry : applied) {
     if (const std::optional<PendingWrite> write = writes_.TakeApplied(entry.index, now)) {
       write->reply(WriteResponse(entry, *write));

@@ -42,6 +42,10 @@ const raft::Member* MemberOn(const raft::Members& members, NodeId node) {
   return nullptr;
 }
 
+bool IsClose(const raft::Progress& progress, const raft::Log& log) {
+  return log.last_index() - progress.match <= kLagMax;
+}
+
 }  // namespace
 
 Status Replica::TransferTo(NodeId node, MonotonicTime now) {
@@ -82,6 +86,7 @@ bool Replica::Needs(NodeId node, const std::function<bool(NodeId)>& is_heard) co
     if (id == raft_.self()) return true;
     const raft::Progress* progress = ProgressOf(id);
     if (id == leaver || progress == nullptr || !is_heard(NodeOf(id))) return false;
+    if (!IsClose(*progress, raft_.log())) return false;
     return progress->KeepsUp() ||
            (progress->IsProbedBehindInflights() && progress->overdue_at > lately);
   });
@@ -158,7 +163,7 @@ void Replica::FillReport(proto::LedReport* report, MonotonicTime now) {
     proto::FollowerReport* follower = report->add_followers();
     follower->set_node(NodeOf(id).value());
     const bool votes = raft::IsVoter(raft_.members(), id);
-    const bool close = raft_.log().last_index() - progress.match <= kLagMax;
+    const bool close = IsClose(progress, raft_.log());
     follower->set_caught_up(IsWhole(id) && (votes ? close : progress.rounds.caught_up()));
     const auto sender = senders_.find(id);
     if (sender == senders_.end()) continue;

@@ -152,7 +152,7 @@ ReadTime Replica::TimeOf(const Request& read, MonotonicTime now) {
 ShardTime Replica::ReadClock(MonotonicTime now) {
   TimeOfDay day = host_->ReadTimeOfDay(now);
   // [expiry.primary-clock]: who was begun anew alone may have nobody left to hear.
-  if (day.at_least == ShardTime() && raft_.epoch() > 0 && raft_.serving() &&
+  if (day.at_least == ShardTime() && raft_.epoch() > 0 && raft_.LeadsCaughtUp() &&
       raft_.members().voters.size() == 1) {
     day.at_least = day.at_most;
   }
@@ -202,6 +202,7 @@ void Replica::NoticeEnds(MonotonicTime now) {
 void Replica::MoveTime(MonotonicTime now) {
   // While the role is handed over they wait, as writes do.
   if (!reads_.Has(ReadQueue::Wait::kTime) || raft_.transferring_to()) return;
+  if (leads_ && !raft_.LeadsCaughtUp()) return;  // [expiry.stamps-wait]
   std::vector<Request> reads = reads_.Take(ReadQueue::Wait::kTime);
   const std::optional<LogIndex> moved = ProposeTime(now);
   for (Request& read : reads) {

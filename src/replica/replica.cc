@@ -43,7 +43,7 @@ Replica::Replica(ReplicaOptions options, ShardId shard, ReplicaId self,
     session_time_ = machine_->session_time();
     session_count_ = machine_->session_count();
     shard_time_ = machine_->shard_time();
-    clock_.Raise(host_->Now(), shard_time_);
+    clock_.Set(host_->Now(), shard_time_);
   }
   cell_->Publish(Term(), NodeId());
   cell_->PublishTerm(raft_.term());

@@ -17,8 +17,8 @@ struct TimeOfDay {
   ShardTime at_most;
 };
 
-/// Never goes back, and jumps ahead only to a time that most of the known clocks have reached or
-/// that the shard's log shows. One thread.
+/// Goes back only by Set, and jumps ahead only to a time that most of the known clocks have reached
+/// or that the shard's log shows. One thread.
 class ShardClock {
  public:
   /// `day` is as of `now`. A later one would put this clock ahead for good.
@@ -29,11 +29,11 @@ class ShardClock {
     return time_;
   }
 
-  /// The shard's log shows that time.
-  void Raise(MonotonicTime now, ShardTime to) {
-    GoOn(now);
-    time_ = std::max(time_, to);
-    is_set_ = is_set_ || to != ShardTime();
+  /// Begins anew at what the shard's log shows; 0: it shows no time.
+  void Set(MonotonicTime now, ShardTime to) {
+    time_ = to;
+    looked_at_ = now;
+    is_set_ = to != ShardTime();
   }
 
  private:

@@ -234,7 +234,7 @@ void Replica::Install(const Import& import, std::vector<raft::Entry> kept) {
   generation_ = import.generation;
   session_time_ = machine_->session_time();
   shard_time_ = machine_->shard_time();
-  clock_.Raise(host_->Now(), shard_time_);
+  clock_.Set(host_->Now(), shard_time_);
   session_count_ = machine_->session_count();
   host_->Wake(this);
 }

@@ -71,7 +71,7 @@ void WriteQueue::Expire(MonotonicTime now) {
     NoteEnd(&write, now);
     std::exchange(write.reply, nullptr)(TooLateResponse(Effect::kUnknown));
   }
-  // They wait for a transfer.
+  // They wait for a transfer, or for a replay.
   const auto is_late = [now](const Request& write) { return now >= write.deadline; };
   if (std::ranges::none_of(unproposed_, is_late)) return;
   std::vector<Request> late;

@@ -98,7 +98,7 @@ void Replica::SubmitWrite(Request write) {
 // Not before a turn has seen the role: it ends the writes of an earlier term, and begins the
 // stamps.
 bool Replica::MayPutAtOnce() const {
-  return !stopped_ && !apply_blocked_ && leads_ && leads_ == LedTerm() &&
+  return !stopped_ && !apply_blocked_ && leads_ && leads_ == LedTerm() && raft_.LeadsCaughtUp() &&
          !raft_.transferring_to() && !writes_.has_unproposed() && pass_bytes_ <= kPassBytesMax &&
          Room() == storage::DiskRoom::kEnough;
 }
@@ -127,9 +127,22 @@ void Replica::Put(const wire::PointRequest& point, const WriteTimes& times, Mono
 
 storage::DiskRoom Replica::Room() const {
   using storage::DiskRoom;
-  const auto majority_has = [this](DiskRoom room) {
-    return raft::QuorumHolds(
-        raft_.members(), [this, room](ReplicaId id) { return host_->RoomOf(NodeOf(id)) <= room; });
+  bool all_have_enough = true;
+  raft::ForEachMember(raft_.members(), [&](const raft::Member& member) {
+    all_have_enough = all_have_enough && host_->RoomOf(member.node) == DiskRoom::kEnough;
+  });
+  if (all_have_enough) return host_->OwnRoom();
+  // The room of who is gone is of no use. Without a majority, room is not what lacks.
+  const MonotonicTime lately = host_->Now() - options_.raft.election_timeout;
+  const auto is_heard = [&](ReplicaId id) {
+    const raft::Progress* progress = ProgressOf(id);
+    return id == raft_.self() || (progress != nullptr && progress->heard_at > lately);
+  };
+  const bool hears_majority = raft::QuorumHolds(raft_.members(), is_heard);
+  const auto majority_has = [&](DiskRoom room) {
+    return raft::QuorumHolds(raft_.members(), [&](ReplicaId id) {
+      return (!hears_majority || is_heard(id)) && host_->RoomOf(NodeOf(id)) <= room;
+    });
   };
   const DiskRoom theirs = majority_has(DiskRoom::kEnough) ? DiskRoom::kEnough
                           : majority_has(DiskRoom::kFull) ? DiskRoom::kFull
@@ -198,12 +211,16 @@ void Replica::ProposeWrites(MonotonicTime now) {
   std::size_t pass_bytes = std::exchange(pass_bytes_, 0);
   // While the role is handed over they wait: in a moment the successor is known.
   if (!writes_.has_unproposed() || raft_.transferring_to()) return;
+  const storage::DiskRoom room = Room();
+  const bool must_wait = raft_.role() == raft::Role::kPrimary && !raft_.LeadsCaughtUp();
+  // [expiry.stamps-wait]. Who is refused hears so at once; else thousands are not looked at in each
+  // turn.
+  if (must_wait && !apply_blocked_ && room == storage::DiskRoom::kEnough) return;
   std::vector<Request> requests = writes_.TakeUnproposed();
   std::vector<SharedBytes> commands;
   commands.reserve(requests.size());
   const LogIndex first = raft_.log().last_index() + 1;
   std::optional<wire::Command> stamped;
-  const storage::DiskRoom room = Room();
   for (Request& request : requests) {
     if (pass_bytes > kPassBytesMax) {
       writes_.PutBack(std::move(request));
@@ -216,6 +233,10 @@ void Replica::ProposeWrites(MonotonicTime now) {
     write.times.arrived = request.arrived;
     write.times.proposed = now;
     std::optional<proto::Response> refusal = Refusal(request, room, now);
+    if (!refusal && must_wait) {
+      writes_.PutBack(std::move(request));
+      continue;
+    }
     SharedBytes command;
     if (!refusal) {
       if (!stamped) stamped = StampedCommand(now);
@@ -235,7 +256,7 @@ void Replica::ProposeWrites(MonotonicTime now) {
     write.trace = std::move(request.trace);
     writes_.OnProposed(std::move(write));
   }
-  if (writes_.has_unproposed()) host_->Wake(this);
+  if (writes_.has_unproposed() && !must_wait) host_->Wake(this);
   if (commands.empty()) return;
   const std::optional<LogIndex> proposed = raft_.Propose(now, std::move(commands));
   RF_CHECK(proposed == first);

@@ -74,6 +74,23 @@ TEST_F(ManyLoops, EachClientReadsWhatItWroteLastAlsoFromDisk) {
   for (auto& written : clients) ExpectValues(&client, written.get());
 }
 
+// Each loop gave its own busiest one.
+TEST_F(ManyLoops, AStatusHasNoMoreOfTheBusiestThanWereAskedFor) {
+  Client client = cluster_.Connect(seconds(30));
+  std::vector<Entry> entries;
+  for (int i = 0; i < 200; ++i) entries.push_back({std::to_string(i), "v"});
+  const std::uint32_t node = cluster_.Busiest(client);
+  const auto count = [&](std::uint32_t busiest) {
+    return client.NodeStatus(node, {.busiest = busiest}).value().replicas.size();
+  };
+  ASSERT_TRUE(Eventually(seconds(60), [&] {
+    for (const auto& put : client.PutMany(entries)) EXPECT_TRUE(put.ok());
+    EXPECT_LE(count(1), 1U);
+    return count(4) == 4;
+  }));
+  EXPECT_EQ(count(1), 1U);
+}
+
 TEST_F(ManyLoops, ClientsLeaveWhileTheirGetsAreAnswered) {
   Client stays = cluster_.Connect(seconds(30));
   std::vector<Entry> entries;

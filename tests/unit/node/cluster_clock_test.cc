@@ -88,7 +88,7 @@ TEST_F(ClocksOfThree, ItIsKnownAsSoonAsAMajorityIsHeard) {
 TEST_F(ClocksOfThree, TwoOfFiveThatStartKnowHowLongTheyWereAway) {
   clock_.SetPeers({NodeId(2), NodeId(3), NodeId(4), NodeId(5)});
   replica::ShardClock shard;
-  shard.Raise(now_, ShardTime(true_us_ - kHourUs));
+  shard.Set(now_, ShardTime(true_us_ - kHourUs));
   clock_.Hear(NodeId(2), true_us_, now_);
   EXPECT_EQ(shard.Read(now_, clock_.Read(now_)), ShardTime(true_us_));
 }
@@ -102,6 +102,19 @@ TEST_F(ClocksOfThree, OfTwoThatAreFarApartNoneIsBelievedToBeAhead) {
   EXPECT_EQ(clock_.Read(now_).at_most, ShardTime(true_us_ + kHourUs));
   Show(0, 1000, 0);
   EXPECT_EQ(Agreed(), 0);
+}
+
+// Node 3 is dead. This machine is 50 ppm fast, and so is what it takes for node 3's clock.
+TEST_F(ClocksOfThree, TheClockOfWhoIsLongGoneIsNoSecondVoteOfThisOne) {
+  Show(0, 0, 0);
+  for (int minute = 0; minute < 7 * 24 * 60; ++minute) {
+    Pass(1min);
+    now_ += 3ms;
+    wall_.us += 60'003'000;
+    clock_.Hear(NodeId(2), true_us_, now_);
+    clock_.Look(now_);
+    ASSERT_LT(Agreed().value(), 200'000) << "after minute " << minute;
+  }
 }
 
 TEST_F(ClocksOfThree, WhatNoClockShowsIsPassedOver) {

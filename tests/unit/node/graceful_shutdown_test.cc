@@ -35,7 +35,8 @@ class GracefulShutdownTest : public testing::Test {
   void Pass(Duration time) {
     for (const MonotonicTime end = loop_.Now() + time; loop_.Now() < end;) {
       if (leader_.second != nullptr) {
-        world_.shards().OnHeartbeat(leader_.first, leader_.second, LoneLoop::Nothing());
+        world_.shards().OnHeartbeat(leader_.first, world_.loop().Now(), leader_.second,
+                                    LoneLoop::Nothing());
       }
       for (const std::uint32_t node : heard_) {
         proto::HeartbeatAck ack;
@@ -284,10 +285,35 @@ TEST_F(GracefulShutdownTest, WhatASuccessorSaidBeforeItLedDoesNotCount) {
   EXPECT_EQ(ended_, 1);
 }
 
+TEST_F(GracefulShutdownTest, OfTwoFollowersThatLeaveOneStays) {
+  world_.Lead();
+  LeaveAnswers answers(&loop_, &world_.transport());
+  // Who of them is told that it may go.
+  const auto freed_of = [&](const std::vector<std::uint32_t>& asking) {
+    loop_.Pass(50ms);
+    for (const std::uint32_t node : {2U, 3U}) {
+      world_.Ack(node, loop_.Now(), LoneLoop::List(world_.raft().term()));
+    }
+    for (const std::uint32_t node : asking) answers.Answer({&world_.shards()}, NodeId(node), 7);
+    loop_.RunTasks();
+    std::string freed;
+    for (const auto& sent : world_.transport().Take(proto::PeerMessage::kLeaveAnswer)) {
+      if (sent.message.leave_answer().needed_by() == 0) freed += std::to_string(sent.to.value());
+    }
+    return freed;
+  };
+  EXPECT_EQ(freed_of({3}), "3");
+  for (int round = 0; round < 3; ++round) EXPECT_EQ(freed_of({3, 2}), "") << "3 may be about to go";
+  EXPECT_EQ(freed_of({3, 2}), "2") << "it has not gone: the lower one goes first";
+  for (int round = 0; round < 4; ++round) freed_of({});
+  EXPECT_EQ(freed_of({3, 2}), "2") << "also where both ask at once";
+}
+
 // The other side: whether a primary needs the node that asks.
 TEST_F(GracefulShutdownTest, APrimaryCountsWhoHasEverything) {
   const auto needed_by = [this](std::uint32_t leaver) {
-    AnswerLeave(&loop_, &world_.transport(), {&world_.shards()}, NodeId(leaver), 7);
+    LeaveAnswers answers(&loop_, &world_.transport());
+    answers.Answer({&world_.shards()}, NodeId(leaver), 7);
     loop_.RunTasks();
     const auto sent = world_.transport().Take(proto::PeerMessage::kLeaveAnswer);
     EXPECT_EQ(sent.size(), 1U);

@@ -505,6 +505,26 @@ TEST_F(LivenessTest, OnlyANearPeerMayHoldItsAnswer) {
   EXPECT_EQ(NextBeat(3).hold_max_ms(), 0U);
 }
 
+// [liveness.inbox]
+TEST_F(LivenessTest, HeartbeatsAndTheirAnswersWakeNoLoop) {
+  liveness_->Start();
+  const proto::Heartbeat heartbeat = NextBeat(2);
+  Answer(Beat(1, 1, Leads{}));
+  liveness_->OnAck(Peer(2), AckOf(heartbeat));
+  EXPECT_FALSE(loop_.RunTask());
+  for (ShardLoop* loop : loops_) EXPECT_TRUE(loop->IsHeard(NodeId(2)));
+}
+
+TEST_F(LivenessTest, ASuspendIsNoRoundTrip) {
+  liveness_->Start();
+  for (const Duration took : {Duration(1ms), Duration(2h)}) {
+    const proto::Heartbeat heartbeat = NextBeat(2);
+    loop_.Hang(took);
+    liveness_->OnAck(Peer(2), AckOf(heartbeat));
+  }
+  EXPECT_EQ(liveness_->RoundTripTo(NodeId(2)), 1ms);
+}
+
 TEST_F(LivenessTest, StoppedSaysNothing) {
   liveness_->Start();
   liveness_->Stop();

@@ -97,7 +97,9 @@ class LoneLoop {
   /// Node `from`'s heartbeats go on for so long, every 50 ms.
   void Beat(std::uint32_t from, const LedShardsPtr& list, Duration time) {
     for (const MonotonicTime end = loop_.Now() + time; loop_.Now() < end;) {
-      shards_->OnHeartbeat(NodeId(from), list, Nothing());
+      shards_->inbox().Keep([this, from, list, at = loop_.Now()] {
+        shards_->OnHeartbeat(NodeId(from), at, list, Nothing());
+      });
       loop_.Pass(std::chrono::milliseconds(50));
     }
   }
@@ -107,7 +109,7 @@ class LoneLoop {
            std::optional<Term> named = std::nullopt) {
     Acknowledged acknowledged{sent_at, list, named ? List(*named) : Nothing(), {}};
     if (named) acknowledged.hosted = {MemberOn(from)};
-    shards_->OnAcknowledged(Peer(from), acknowledged);
+    shards_->OnAcknowledged(Peer(from), loop_.Now(), acknowledged);
     loop_.RunTasks();
   }
 

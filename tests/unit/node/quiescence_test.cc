@@ -41,6 +41,19 @@ TEST_F(QuiescedFollower, ThePeersSilenceEndsInAnElection) {
   EXPECT_GT(world_.Sent(RaftKind::kVoteRequest), 0);
 }
 
+// Wherever between two idle ticks the last heartbeat came.
+TEST_F(QuiescedFollower, IsWokenAtTheMomentWhenThePeerIsOverdue) {
+  Quiesce();
+  for (int i = 0; i < 5; ++i) {
+    world_.loop().Pass(17ms);
+    world_.Beat(2, list_, 1s);  // The last one came 50 ms before its end.
+    world_.loop().Pass(ShardLoopOptions().peer_unheard_max - 50ms);
+    EXPECT_TRUE(world_.is_quiesced());
+    world_.loop().Pass(1ms);
+    EXPECT_FALSE(world_.is_quiesced());
+  }
+}
+
 // The run: the node was removed from the shard while it was cut off, and then got one append that
 // was still on its way. Its primary's node beats for other shards; silent, this replica would never
 // ask whether it is a member at all.
@@ -53,7 +66,8 @@ TEST_F(QuiescedFollower, WhoIsNotListedIsNotSilent) {
 
 TEST_F(QuiescedFollower, AnotherPeersSilenceDoesNot) {
   Quiesce();
-  world_.shards().OnHeartbeat(NodeId(3), LoneLoop::Nothing(), LoneLoop::Nothing());
+  world_.shards().OnHeartbeat(NodeId(3), world_.loop().Now(), LoneLoop::Nothing(),
+                              LoneLoop::Nothing());
   world_.Beat(2, list_, 5s);
   EXPECT_EQ(world_.Sent(RaftKind::kVoteRequest), 0);
   EXPECT_TRUE(world_.is_quiesced()) << "its primary is heard of";
@@ -95,7 +109,7 @@ TEST_F(QuiescedFollower, AWakeBeyondTheNextTickIsNotForgotten) {
 // older word must not make a live primary of it again.
 TEST_F(QuiescedFollower, AWordFromBeforeThePrimaryWentIsNoSignOfLife) {
   Quiesce();
-  world_.shards().OnHeartbeat(NodeId(2), list_, LoneLoop::Nothing());
+  world_.shards().OnHeartbeat(NodeId(2), world_.loop().Now(), list_, LoneLoop::Nothing());
   world_.shards().OnNodeDown(NodeId(2));
   EXPECT_FALSE(world_.raft().HasLivePrimary(world_.loop().Now()));
 }

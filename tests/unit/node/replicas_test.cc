@@ -230,6 +230,21 @@ TEST_F(Replicas, NoneIsMadeWhereTheMapDoesNotPlaceTheShard) {
   EXPECT_EQ(Hosted(), kNew);
 }
 
+// Else `doctor` would warn of one message until the node is started again.
+TEST_F(Replicas, WhatWasRefusedIsForgottenAfterADay) {
+  Start();
+  const auto send_nonsense = [this] { HearAll(proto::PeerMessage()); };
+  send_nonsense();
+  process_->loop.Hang(Refusals::kWindow / 2);
+  send_nonsense();
+  process_->loop.Hang(Refusals::kWindow / 2);
+  EXPECT_EQ(Refused(), 2U);
+  process_->loop.Hang(Refusals::kWindow / 2);
+  EXPECT_EQ(Refused(), 0U);
+  send_nonsense();
+  EXPECT_EQ(Refused(), 1U);
+}
+
 // One made-up message, and a voter would be gone with its log and its data.
 TEST_F(Replicas, NothingIsDestroyedOnOneNodesWord) {
   Start();

@@ -323,5 +323,72 @@ TEST_F(PrimaryThatReadsFromDisk, AScanShowsNoEntryBesideOneThatWasPutAfterItsEnd
   EXPECT_EQ(scan->response.scan_page().entries(0).key().sort_key(), "next holder");
 }
 
+/// [expiry.follower-clock]. Node 3 leads. By its clock and by the walls' one second has passed, by
+/// the monotonic clock here a minute.
+class FollowerWithAFastClock : public testing::Test {
+ protected:
+  FollowerWithAFastClock() {
+    world_.level = features::kExpiry;
+    world_.time_of_day = ShardTime(kSecondUs);
+    Append(At(kSecondUs, Newer(OpenSession(), 7)), /*commits=*/true);
+    world_.Move(std::chrono::minutes(1));
+    world_.time_of_day = ShardTime(2 * kSecondUs);
+  }
+  void Append(const proto::Command& command, bool commits) {
+    raft::AppendRequest append;
+    append.previous_index = world_.replica().raft().log().last_index();
+    append.previous_term = Term(append.previous_index == LogIndex() ? 0 : 1);
+    append.primary_last = append.previous_index + 1;
+    append.entries = {EntryOf(append.primary_last, command)};
+    append.commit = commits ? append.primary_last : append.previous_index;
+    world_.Hear(3, Term(1), append);
+    world_.Settle();
+    world_.Pass(milliseconds(40));
+    world_.Settle();
+    ASSERT_EQ(world_.replica().raft().applied(), append.commit);
+  }
+  /// Of a lock of 30 s, after this replica was elected.
+  double LeftOfALock(bool applied_before) {
+    Append(At(2 * kSecondUs, Write({7, 1}, {Ending(Put("lock", "1"), 30'000)})), applied_before);
+    world_.replica().OnNodeDown(NodeId(3), world_.Now());
+    world_.Lead();
+    const auto got = world_.Ask(GetRequest("lock"));
+    world_.replica().OnPromise({NodeId(2), {}, {}}, world_.replica().raft().term(), world_.Now(),
+                               world_.Now());
+    world_.Settle();
+    world_.Acknowledge(2);
+    world_.Settle();
+    const auto& entries = got->response.got().entries();
+    return entries.empty() ? -1 : static_cast<double>(entries[0].ttl_ms());
+  }
+
+  LoneReplica world_;
+};
+
+// [expiry.stamps-wait]
+TEST_F(FollowerWithAFastClock, StampsNothingBeforeItKnowsTheShardsTime) {
+  Append(At(2 * kSecondUs, Write({7, 1}, {Ending(Put("lock", "1"), 30'000)})), /*commits=*/false);
+  world_.replica().OnNodeDown(NodeId(3), world_.Now());
+  world_.Win();
+  const LogIndex first = world_.replica().raft().log().last_index();
+  const auto put = world_.Ask(WriteRequest(7, 2, {PutIfAbsent("lock", "2")}));
+  world_.Settle();
+  EXPECT_EQ(world_.replica().raft().log().last_index(), first);
+  for (int entry = 0; entry < 2; ++entry) {
+    world_.Acknowledge(2);
+    world_.Settle();
+  }
+  ASSERT_EQ(put->calls, 1);
+  EXPECT_EQ(put->code(), Code::kConditionFailed);
+}
+
+TEST_F(FollowerWithAFastClock, KeepsALockThatItHasApplied) {
+  EXPECT_NEAR(LeftOfALock(/*applied_before=*/true), 29'600, 100) << "the election took 400 ms";
+}
+
+TEST_F(FollowerWithAFastClock, KeepsALockThatItAppliesAsThePrimary) {
+  EXPECT_NEAR(LeftOfALock(/*applied_before=*/false), 30'000, 100);
+}
+
 }  // namespace
 }  // namespace ringfort::replica

@@ -118,7 +118,7 @@ void LoneReplica::Settle() {
   } while (Sync() || RunPool());
 }
 
-void LoneReplica::Lead() {
+void LoneReplica::Win() {
   Pass(std::chrono::milliseconds(400));  // Past its own bound, and its pause before an election.
   const Term next = replica_->raft().term() + 1;
   if (replica_->raft().members().voters.size() > 1) {
@@ -131,6 +131,10 @@ void LoneReplica::Lead() {
   }
   Settle();
   RF_CHECK(leads_.has_value());
+}
+
+void LoneReplica::Lead() {
+  Win();
   if (replica_->raft().members().voters.size() > 1) Acknowledge(2);
   Settle();
   RF_CHECK(replica_->raft().serving());

@@ -83,8 +83,9 @@ class LoneReplica final : public Host {
   void RunReadyPasses();
   /// Everything that can happen without the other members and the clock, does.
   void Settle();
-  /// The member on node 2, if any, answers what a vote needs, and this replica, on node 1, leads
-  /// and serves.
+  /// The member on node 2, if any, answers what a vote needs, and this replica, on node 1, leads.
+  void Win();
+  /// Win(), and it serves.
   void Lead();
   /// The member on that node says that it has the whole log, synced.
   void Acknowledge(std::uint32_t from_node);

@@ -609,6 +609,7 @@ TEST_F(Primary, LeadingAgainDoesNotMixUpWrites) {
   world_.Settle();
   ASSERT_EQ(world_.leads(), Term(2));
   const auto put = AskPut("b", "1");
+  Commit();  // The lost one, for which it waits [expiry.stamps-wait].
   Commit();
   EXPECT_EQ(put->calls, 1);
   EXPECT_EQ(put->response.written().version(), 5U);  // After the lost one and the new term's first.
@@ -800,6 +801,35 @@ TEST_F(Primary, SaysHowLongItHasCommittedNothing) {
   EXPECT_LE(waits(), 4000U);
   Commit();
   EXPECT_EQ(waits(), 0U);
+}
+
+// The run: puts went on until node 2 could not even take the deletes that would have made room.
+TEST_F(Primary, DoesNotCountOnTheRoomOfADeadVoter) {
+  PassHearing(std::chrono::seconds(1));
+  world_.rooms[NodeId(2)] = DiskRoom::kFull;
+  const auto put = AskPut("key", "value");
+  const auto removal = world_.Ask(WriteRequest(session_, ++sequence_, {Delete("key")}));
+  Commit();
+  EXPECT_EQ(put->code(), Code::kDiskFull);
+  EXPECT_EQ(removal->calls, 1);
+  EXPECT_EQ(removal->code(), Code::kOk);
+}
+
+// [shutdown.needed]
+TEST_F(Primary, NeedsAVoterWhileTheOtherIsFarBehind) {
+  const auto needs_2 = [this] {
+    return world_.replica().Needs(NodeId(2), [](NodeId) { return true; });
+  };
+  world_.Acknowledge(3);
+  ASSERT_FALSE(needs_2());
+  for (int round = 0; round < 11; ++round) {
+    for (int i = 0; i < 1000; ++i) world_.Ask(WriteRequest(0, 0, {Put("key", "value")}));
+    Commit();
+  }
+  ASSERT_TRUE(world_.replica().raft().progress().at(LoneReplica::MemberOn(3)).KeepsUp());
+  EXPECT_TRUE(needs_2());
+  world_.Acknowledge(3);
+  EXPECT_FALSE(needs_2());
 }
 
 TEST_F(Primary, RefusesWhatNoMajorityHasRoomFor) {

@@ -35,15 +35,15 @@ TEST(ShardClock, GoesByTheMonotonicClockWhereNobodyAgrees) {
 TEST(ShardClock, CountsNoTimeTwice) {
   ShardClock clock;
   clock.Read(kStart, AllShow(1'000'000));
-  clock.Raise(kStart + 10s, ShardTime(11'000'000));
+  clock.Set(kStart + 10s, ShardTime(11'000'000));
   EXPECT_EQ(clock.Read(kStart + 11s, kNobodyKnows), ShardTime(12'000'000));
 }
 
 // As the replica of a new shard does: when it is made, and when it applies its first entry.
 TEST(ShardClock, ALogWithoutATimeDoesNotSetIt) {
   ShardClock clock;
-  clock.Raise(kStart, ShardTime());
-  clock.Raise(kStart + 400ms, ShardTime());
+  clock.Set(kStart, ShardTime());
+  clock.Set(kStart + 400ms, ShardTime());
   EXPECT_EQ(clock.Read(kStart + 1s, kNobodyKnows), kNobodyKnows.at_most);
 }
 
