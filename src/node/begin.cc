@@ -43,6 +43,7 @@ void Node::MakeParts() {
           [this] { return disk_.room(); },
           [this](NodeId from, const std::string& what) { refusals_.Note(from, what); },
           services_.wall});
+  leave_answers_.emplace(services_.loops.front(), services_.transport, liveness_.get());
   meta_ = std::make_unique<MetaContact>(MetaContact::Node{
       .options = &options_,
       .services = &services_,

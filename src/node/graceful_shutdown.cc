@@ -144,11 +144,13 @@ void GracefulShutdown::HandOverAll(std::function<void(std::size_t unsettled)> th
       then);
 }
 
-bool LeaveAnswers::GoesBefore(NodeId node, NodeId leaver, MonotonicTime now) const {
-  const Asker& asker = askers_.at(node);
+bool LeaveAnswers::GoesBefore(NodeId node, NodeId leaver) const {
   if (node == leaver) return false;
-  return asker.freed_at > now - kAllNoticed ||
-         (node < leaver && asker.asked_at > now - kAllNoticed);
+  const Asker& asker = askers_.at(node);
+  const MonotonicTime lately = control_->Now() - kAllNoticed - liveness_->RoundTripTo(node);
+  // Who asks no more has been let go, or has given up waiting.
+  if (asker.asked_at <= lately) return liveness_->IsShuttingDown(node);
+  return asker.freed_at > lately || node < leaver;
 }
 
 void LeaveAnswers::Answer(const std::vector<ShardLoop*>& loops, NodeId leaver,
@@ -157,7 +159,7 @@ void LeaveAnswers::Answer(const std::vector<ShardLoop*>& loops, NodeId leaver,
   const auto going_before = [this, leaver] {
     std::set<NodeId> nodes;
     for (const auto& [node, asker] : askers_) {
-      if (GoesBefore(node, leaver, control_->Now())) nodes.insert(node);
+      if (GoesBefore(node, leaver)) nodes.insert(node);
     }
     return nodes;
   };

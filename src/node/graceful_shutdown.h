@@ -67,8 +67,8 @@ class GracefulShutdown {
 /// [shutdown.needed]. Of the control loop.
 class LeaveAnswers {
  public:
-  LeaveAnswers(env::Loop* control, env::Transport* transport)
-      : control_(control), transport_(transport) {}
+  LeaveAnswers(env::Loop* control, env::Transport* transport, const Liveness* liveness)
+      : control_(control), transport_(transport), liveness_(liveness) {}
 
   /// Answers a LeaveQuestion, once all loops have counted.
   void Answer(const std::vector<ShardLoop*>& loops, NodeId leaver, std::uint64_t round);
@@ -80,10 +80,11 @@ class LeaveAnswers {
     MonotonicTime freed_at = kNever;
   };
 
-  [[nodiscard]] bool GoesBefore(NodeId node, NodeId leaver, MonotonicTime now) const;
+  [[nodiscard]] bool GoesBefore(NodeId node, NodeId leaver) const;
 
   env::Loop* const control_;
   env::Transport* const transport_;
+  const Liveness* const liveness_;
   std::map<NodeId, Asker> askers_;
 };
 

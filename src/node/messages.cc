@@ -200,8 +200,8 @@ void Node::OnPeerMessage(const env::PeerIdentity& from, proto::PeerMessage messa
     case proto::PeerMessage::kMapAnswer: return map_.OnAnswer(from, message.map_answer());
     case proto::PeerMessage::kEpoch: return recovery_->OnMessage(from, message.epoch());
     case proto::PeerMessage::kLeaveQuestion:
-      return leave_answers_.Answer(replicas_.loops().all(), from.node,
-                                   message.leave_question().round());
+      return leave_answers_->Answer(replicas_.loops().all(), from.node,
+                                    message.leave_question().round());
     case proto::PeerMessage::kLeaveAnswer:
       if (shutting_down_ != nullptr) shutting_down_->OnAnswer(from.node, message.leave_answer());
       return;

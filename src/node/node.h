@@ -202,7 +202,8 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   std::unique_ptr<MetaContact> meta_;
   std::unique_ptr<ShardRecovery> recovery_;
   std::unique_ptr<GracefulShutdown> shutting_down_;
-  LeaveAnswers leave_answers_{services_.loops.front(), services_.transport};
+  /// Made with liveness_.
+  std::optional<LeaveAnswers> leave_answers_;
 
   RoleNews role_news_;
   /// The busiest replicas as they were then.

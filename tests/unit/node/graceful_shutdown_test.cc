@@ -287,7 +287,7 @@ TEST_F(GracefulShutdownTest, WhatASuccessorSaidBeforeItLedDoesNotCount) {
 
 TEST_F(GracefulShutdownTest, OfTwoFollowersThatLeaveOneStays) {
   world_.Lead();
-  LeaveAnswers answers(&loop_, &world_.transport());
+  LeaveAnswers answers(&loop_, &world_.transport(), &liveness_);
   // Who of them is told that it may go.
   const auto freed_of = [&](const std::vector<std::uint32_t>& asking) {
     loop_.Pass(50ms);
@@ -307,12 +307,14 @@ TEST_F(GracefulShutdownTest, OfTwoFollowersThatLeaveOneStays) {
   EXPECT_EQ(freed_of({3, 2}), "2") << "it has not gone: the lower one goes first";
   for (int round = 0; round < 4; ++round) freed_of({});
   EXPECT_EQ(freed_of({3, 2}), "2") << "also where both ask at once";
+  SayThatItLeaves(2);
+  for (int round = 0; round < 10; ++round) EXPECT_EQ(freed_of({3}), "") << "2 is slow to end";
 }
 
 // The other side: whether a primary needs the node that asks.
 TEST_F(GracefulShutdownTest, APrimaryCountsWhoHasEverything) {
   const auto needed_by = [this](std::uint32_t leaver) {
-    LeaveAnswers answers(&loop_, &world_.transport());
+    LeaveAnswers answers(&loop_, &world_.transport(), &liveness_);
     answers.Answer({&world_.shards()}, NodeId(leaver), 7);
     loop_.RunTasks();
     const auto sent = world_.transport().Take(proto::PeerMessage::kLeaveAnswer);
