@@ -45,10 +45,10 @@ Status DamageMarks::Met(const std::string& family) const {
 }
 
 Status DamageMarks::Of(const std::string& family) const {
+  // Not by opening it: for want of a descriptor that fails also where there is none.
+  if (rocksdb::Env::Default()->FileExists(PathOf(family)).IsNotFound()) return {};
   std::string error;
-  const rocksdb::Status read =
-      rocksdb::ReadFileToString(rocksdb::Env::Default(), PathOf(family), &error);
-  if (read.IsNotFound() || read.IsPathNotFound()) return {};
+  rocksdb::ReadFileToString(rocksdb::Env::Default(), PathOf(family), &error).PermitUncheckedError();
   return StatusOf(family, error);
 }
 

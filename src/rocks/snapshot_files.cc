@@ -22,7 +22,7 @@ constexpr std::size_t kPieceBytes = std::size_t{1} << 20;
 Status TableStatus(const rocksdb::Status& error, const std::string& path) {
   if (error.IsIOError()) return ReadStatus(error, "check " + path);
   return {Code::kCorruption, path + " is damaged: " + error.ToString() +
-                                 " (the replica that it came from must be rebuilt from its peers)"};
+                                 " (check this disk, and the replica that it came from)"};
 }
 
 /// Lives as long as the process.

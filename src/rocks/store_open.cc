@@ -72,8 +72,12 @@ RocksStore::RocksStore(Options options)
 
 Result<std::unique_ptr<RocksStore>> RocksStore::Open(Options options) {
   RF_CHECK(!options.incarnation.empty());
-  std::error_code ignored;  // What cannot be looked at, cannot be locked either: said there.
-  const bool exists = std::filesystem::exists(options.dir + "/CURRENT", ignored);
+  std::error_code unknown;
+  const bool exists = std::filesystem::exists(options.dir + "/CURRENT", unknown);
+  if (unknown) {
+    return Status(Code::kIoError, "cannot look into " + options.dir + ": " + unknown.message() +
+                                      " (check its disk, and the rights of the node's user)");
+  }
   if (!exists && options.expect_existing) {
     return Status(Code::kCorruption, "the shard data in " + options.dir +
                                          " are gone, though this node has stored there before");

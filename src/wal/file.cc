@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <limits>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -36,6 +37,10 @@ std::string_view Hint(int error) {
 }
 
 }  // namespace
+
+ssize_t Disk::Pread(int fd, char* bytes, std::size_t count, off_t offset) {
+  return ::pread(fd, bytes, count, offset);
+}
 
 ssize_t Disk::Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) {
   return ::pwrite(fd, bytes, count, offset);
@@ -97,9 +102,14 @@ Result<File> File::Create(std::string path, Disk& disk) {
 }
 
 Status File::ReadAt(std::uint64_t offset, char* out, std::size_t count) const {
+  std::optional<std::uint64_t> failed_at;
   while (count > 0) {
-    const ssize_t got = ::pread(fd_, out, count, static_cast<off_t>(offset));
+    const ssize_t got = disk_->Pread(fd_, out, count, static_cast<off_t>(offset));
     if (got < 0 && errno == EINTR) continue;
+    if (got < 0 && errno == EIO) {  // A bad sector, if it stays [log.damage].
+      if (std::exchange(failed_at, offset) != offset) continue;
+      return {Code::kCorruption, IoError("read", path_, EIO).message()};
+    }
     if (got < 0) return IoError("read", path_, errno);
     if (got == 0) {
       return {Code::kIoError,

@@ -19,6 +19,7 @@ namespace ringfort::wal {
 class Disk {
  public:
   virtual ~Disk() = default;
+  virtual ssize_t Pread(int fd, char* bytes, std::size_t count, off_t offset);
   virtual ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset);
   virtual int Fdatasync(int fd);
   /// Of a directory.
@@ -46,7 +47,8 @@ class File {
   /// Makes an empty file, in place of what stood there.
   static Result<File> Create(std::string path, Disk& disk = Disk::Real());
 
-  /// All of the bytes, or an error; the end of the file is one.
+  /// All of the bytes, or an error; the end of the file is one. kCorruption: EIO twice at one
+  /// place.
   Status ReadAt(std::uint64_t offset, char* out, std::size_t count) const;
   Status WriteAt(std::uint64_t offset, std::string_view bytes);
   Status Truncate(std::uint64_t bytes);

@@ -60,6 +60,12 @@ ScratchDir::~ScratchDir() {
   fs::remove_all(path_);
 }
 
+ssize_t FaultyDisk::Pread(int fd, char* bytes, std::size_t count, off_t offset) {
+  if (failing_reads-- <= 0) return Disk::Pread(fd, bytes, count, offset);
+  errno = EIO;
+  return -1;
+}
+
 ssize_t FaultyDisk::Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) {
   if (const int error = write_error; error != 0 && count >= failing_write_bytes_min) {
     ++failed_writes;

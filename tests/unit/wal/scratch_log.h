@@ -52,12 +52,15 @@ class UnsyncedDisk : public Disk {
 /// Fails or stalls when it is told to.
 class FaultyDisk : public UnsyncedDisk {
  public:
+  ssize_t Pread(int fd, char* bytes, std::size_t count, off_t offset) override;
   ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) override;
   int Fdatasync(int fd) override;
   int Fsync(int fd) override;
   std::uint64_t FreeBytes(int /*fd*/) override { return free_bytes; }
 
   std::atomic<std::uint64_t> free_bytes{std::uint64_t{1} << 40};
+  /// So many of the next reads end with EIO.
+  std::atomic<int> failing_reads{0};
   /// errno of every write or sync from now on; 0 is none.
   std::atomic<int> write_error{0};
   std::atomic<int> sync_error{0};

@@ -408,6 +408,21 @@ TEST_F(WalTest, WhatIsWrittenAgainFreesItsSegmentOnlyOnceItIsSynced) {
   EXPECT_TRUE(wal_->Read(kStuck, LogIndex(1), LogIndex(1), 0).ok());
 }
 
+// [log.damage]. As an error of I/O it was tried again for ever, and a follower never got its
+// entries.
+TEST_F(WalTest, ABadSectorIsDamageAndNoReasonToStopWhereNobodyNeedsIt) {
+  Open();
+  ASSERT_TRUE(Append(1).ok());
+  const auto read = [this](int failures) {
+    disk_.failing_reads = failures;
+    return wal_->Read(kShard, LogIndex(1), LogIndex(1), 0).status().code();
+  };
+  EXPECT_EQ(read(1), Code::kOk);
+  EXPECT_EQ(read(1000), Code::kCorruption);
+  EXPECT_EQ(wal_->Relocate(kShard).value(), 0U);
+  EXPECT_TRUE(Append(2).ok());
+}
+
 // What was read for it may be old when it is written: an entry that came since must not be cut off.
 TEST_F(WalTest, AShardThatChangesMeanwhileIsNotWrittenAgain) {
   Open();
