@@ -37,6 +37,11 @@ constexpr std::size_t kDrainPieceBytes = std::size_t{16} << 10;
 /// Entries of a range that are deleted one by one, as far as memory shows them: every read looks at
 /// the ranges that were deleted whole, until they are compacted away.
 constexpr std::uint32_t kFewEntries = 64;
+/// Once the ranges of one Apply have read, passed over and added so many bytes, the rest stay
+/// whole.
+constexpr std::size_t kFewWorkMax = std::size_t{256} << 10;
+/// What a step to the next entry counts for in that.
+constexpr std::size_t kWorkOfAStep = 16;
 /// What such a range counts for, so that a memtable is flushed before it has thousands: each one
 /// that is added has all of them sorted anew for the next read.
 constexpr std::int64_t kRangeBytes = std::int64_t{64} << 10;
@@ -55,17 +60,12 @@ Status Unsorted() {
   return {Code::kOverloaded, "recent writes have to be sorted first (apply in the pool)"};
 }
 
-bool IsRange(const Mutation& mutation) {
-  return mutation.kind == Mutation::Kind::kDeleteRange;
+std::size_t BytesInMemtable(const Mutation& mutation) {
+  return kMemtableOverhead + mutation.key.size() + mutation.value_bytes();
 }
 
-/// Whether an earlier one has to do with a key of the range.
-bool IsFirstIn(const Mutation& range, const std::vector<Mutation>& mutations) {
-  for (const Mutation& earlier : mutations) {
-    if (&earlier == &range) break;
-    if (IsRange(earlier) || (earlier.key >= range.key && earlier.key < range.value)) return false;
-  }
-  return true;
+bool IsRange(const Mutation& mutation) {
+  return mutation.kind == Mutation::Kind::kDeleteRange;
 }
 
 }  // namespace
@@ -130,17 +130,44 @@ Result<WriteGate::Pass> RocksShard::PassGate(bool may_wait) const {
   return Status(Code::kOverloaded, "a replica is being made or dropped (try again soon)");
 }
 
-bool RocksShard::DeleteFew(const Mutation& range, rocksdb::WriteBatch* batch) const {
+bool RocksShard::DeleteFew(const Mutation& range, std::vector<Mutation>* batch,
+                           std::size_t* work) const {
+  std::vector<std::string> keys;
+  for (const Mutation& earlier : *batch) {
+    const bool is_inside = earlier.key >= range.key && earlier.key < range.value;
+    if (is_inside && earlier.kind == Mutation::Kind::kPut) keys.push_back(earlier.key);
+    if (keys.size() > kFewEntries) return false;
+  }
   RangeQuery query{.begin = range.key, .end = range.value};
   query.entries_max = kFewEntries;
-  const Result<RangePage> page = ReadPage(query, ReadDepth::kMemory, {});
-  if (!page.ok() || page->more) return false;
-  for (const storage::RangeEntry& entry : page->entries) {
-    RF_CHECK(batch->Delete(place_.family, entry.key).ok());
+  const std::uint64_t steps_before = MemtableSteps();
+  Result<RangePage> page = ReadPage(query, ReadDepth::kMemory, {});
+  *work += (MemtableSteps() - steps_before) * kWorkOfAStep;
+  if (!page.ok() || page->more) {
+    *work += kFewWorkMax / 4;  // What it has read is not known.
+    return false;
   }
-  unflushed_entries_ += page->entries.size();
+  *work += page->passed_over * kWorkOfAStep;
+  for (storage::RangeEntry& entry : page->entries) {
+    *work += entry.value.size();
+    keys.push_back(std::move(entry.key));
+  }
+  for (std::string& key : keys) {
+    *work += kMemtableOverhead + key.size();
+    batch->push_back({Mutation::Kind::kDelete, std::move(key), {}});
+  }
   passed_by_deletes_ += page->passed_over;
   return true;
+}
+
+std::vector<Mutation> RocksShard::WithoutSmallRanges(const std::vector<Mutation>& mutations) const {
+  std::vector<Mutation> batch;
+  std::size_t work = 0;
+  for (const Mutation& mutation : mutations) {
+    if (IsRange(mutation) && work < kFewWorkMax && DeleteFew(mutation, &batch, &work)) continue;
+    batch.push_back(mutation);
+  }
+  return batch;
 }
 
 rocksdb::WriteBatch RocksShard::BatchOf(const std::vector<Mutation>& mutations) const {
@@ -161,7 +188,6 @@ rocksdb::WriteBatch RocksShard::BatchOf(const std::vector<Mutation>& mutations) 
       }
       case Mutation::Kind::kDelete: added = batch.Delete(place_.family, mutation.key); break;
       case Mutation::Kind::kDeleteRange:
-        if (IsFirstIn(mutation, mutations) && DeleteFew(mutation, &batch)) break;
         added = batch.DeleteRange(place_.family, mutation.key, mutation.value);
         break;
     }
@@ -191,6 +217,7 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
     return error;
   }
   writing.SetDone();
+  dead_runs_.OnWritten(mutations);
   if (batch.HasDeleteRange()) {  // With applying_: ranges are never among the recent writes.
     for (const Mutation& range : mutations) {
       if (!IsRange(range)) continue;
@@ -278,23 +305,28 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   const std::size_t most = place_.flushes->recent_bytes_max();
   const std::size_t full = most * recent_share_ / 100;
   const std::size_t bytes = RecentWrites::BytesOf(mutations);
-  const bool are_small = bytes <= full && std::ranges::none_of(mutations, [](const Mutation& one) {
-                           return IsRange(one) || one.value_bytes() > kRecentValueBytesMax;
-                         });
+  const bool has_ranges = std::ranges::any_of(mutations, IsRange);
+  const bool are_small =
+      bytes <= full && !has_ranges && std::ranges::none_of(mutations, [](const Mutation& one) {
+        return one.value_bytes() > kRecentValueBytesMax;
+      });
   const bool have_room = are_small && RecentBytes() + bytes <= most &&
                          (recent_.bytes() + bytes <= full || TryHandOver());
   if (!have_room) {
     if (!may_wait && RecentRows() > kDrainOnLoopMax) return Unsorted();
     if (Status drained = Drain(may_wait); !drained.ok()) return drained;
   }
+  const std::vector<Mutation> resolved =
+      has_ranges ? WithoutSmallRanges(mutations) : std::vector<Mutation>();
+  const std::vector<Mutation>& stored = has_ranges ? resolved : mutations;
   if (are_small) {
     const std::lock_guard lock(mutex_);
-    recent_.Add(mutations);
-  } else if (Status written = Write(mutations, may_wait); !written.ok()) {
+    recent_.Add(stored);
+  } else if (Status written = Write(stored, may_wait); !written.ok()) {
     return written;
   }
-  unflushed_entries_ += mutations.size();
-  if (unflushed_ranges_.size() > 0 && std::ranges::any_of(mutations, IsRange)) {
+  unflushed_entries_ += stored.size();
+  if (unflushed_ranges_.size() > 0 && has_ranges) {
     if (unflushed_entries_ > kHiddenMax) {
       hides_many_ = true;
       flush_wanted_ = true;
@@ -304,8 +336,11 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
     }
   }
   std::size_t applied_bytes = 0;
-  for (const Mutation& one : mutations) {
-    applied_bytes += kMemtableOverhead + one.key.size() + one.value_bytes();
+  if (has_ranges) {  // One that was empty is replayed, too.
+    for (const Mutation& one : mutations) applied_bytes += IsRange(one) ? BytesInMemtable(one) : 0;
+  }
+  for (const Mutation& one : stored) {
+    applied_bytes += BytesInMemtable(one);
     if (one.kind != Mutation::Kind::kPut) ++unflushed_deletes_;
   }
   CountUnflushed(static_cast<std::int64_t>(applied_bytes));

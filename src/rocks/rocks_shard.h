@@ -16,6 +16,7 @@
 #include "ringfort/status.h"
 #include "rocks/background_errors.h"
 #include "rocks/damage_marks.h"
+#include "rocks/dead_runs.h"
 #include "rocks/deleted_ranges.h"
 #include "rocks/drainer.h"
 #include "rocks/flush_policy.h"
@@ -125,6 +126,8 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] Result<storage::RangePage> ReadPage(
       const storage::RangeQuery& query, storage::ReadDepth depth,
       std::unique_lock<std::mutex> until_viewed) const;
+  /// By the iterators of this thread, so far.
+  static std::uint64_t MemtableSteps();
   /// Whether a deleted range may hide many entries of a memtable, whose flush is not over yet. With
   /// state_mutex_.
   [[nodiscard]] bool HidesMany() const;
@@ -138,8 +141,6 @@ class RocksShard final : public storage::ShardData,
   // With applying_ while nothing is sealed, or else with draining_.
 
   [[nodiscard]] rocksdb::WriteBatch BatchOf(const std::vector<storage::Mutation>& mutations) const;
-  /// Deletes the entries of the range one by one; false: they are many, or not all in memory.
-  bool DeleteFew(const storage::Mutation& range, rocksdb::WriteBatch* batch) const;
   /// kOverloaded when it would have to wait and may not.
   Status Write(const std::vector<storage::Mutation>& mutations, bool may_wait) const;
 
@@ -158,6 +159,13 @@ class RocksShard final : public storage::ShardData,
   Status Drain(bool may_wait) const;
   /// Leaves recent_ to the drainer. False: it is not worth that, or the drainer is behind.
   bool TryHandOver();
+  /// Adds a delete for each entry of the range, of RocksDB and of `batch` itself; false: they are
+  /// many, or not all in memory. Both lists are drained. Adds its bytes to `work`.
+  bool DeleteFew(const storage::Mutation& range, std::vector<storage::Mutation>* batch,
+                 std::size_t* work) const;
+  /// The same changes, by DeleteFew where that is possible (decision 0028).
+  [[nodiscard]] std::vector<storage::Mutation> WithoutSmallRanges(
+      const std::vector<storage::Mutation>& mutations) const;
   /// Into recent_ where they fit, else behind it into RocksDB.
   Status Store(const std::vector<storage::Mutation>& mutations, bool may_wait);
   void CountUnflushed(std::int64_t bytes) const;
@@ -180,6 +188,7 @@ class RocksShard final : public storage::ShardData,
 
   const ShardPlace place_;
   mutable RowCache rows_;
+  mutable DeadRuns dead_runs_;
   mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
   /// Held while something is applied, or written that is not sealed. Locked before the others.
   mutable std::mutex applying_;

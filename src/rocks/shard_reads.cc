@@ -27,6 +27,11 @@ constexpr std::uint64_t kStepsBackOfAPageMax = 4'000;
 /// In the pool it looks after so many whether somebody still waits: a few milliseconds.
 constexpr std::uint64_t kSkippedAtOnce = 10'000;
 
+/// Fewer dead entries are walked sooner than they are noted.
+constexpr std::uint64_t kDeadRunMin = 16;
+/// A replica's dead runs take at most this part of what its recent writes may.
+constexpr std::size_t kDeadRunsShare = 4;
+
 rocksdb::ReadOptions AtDepth(ReadDepth depth) {
   rocksdb::ReadOptions options;
   if (depth == ReadDepth::kMemory) {
@@ -41,15 +46,9 @@ Status TooManySteps() {
   return {Code::kUnavailable, "many entries are deleted or overwritten (read in the pool)"};
 }
 
-/// By the iterators of this thread, so far.
-std::uint64_t MemtableSteps() {
-  const rocksdb::PerfContext* counted = rocksdb::get_perf_context();
-  return counted->next_on_memtable_count + counted->prev_on_memtable_count;
-}
-
 /// Offers entries from where `iterator` stands, until `gives_up()`.
 void TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on,
-              const auto& gives_up, storage::PageBuilder* page) {
+              const auto& gives_up, auto on_entry, storage::PageBuilder* page) {
   const auto step = [&] { query.reverse ? iterator->Prev() : iterator->Next(); };
   while (!gives_up()) {
     while (may_go_on && iterator->paused() && !query.is_over()) {
@@ -57,7 +56,10 @@ void TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on
       if (iterator->Valid() && page->EndsWith(iterator->key().ToStringView())) step();
     }
     if (!iterator->Valid()) return;
-    if (!page->Offer(iterator->key().ToStringView(), iterator->value().ToStringView())) return;
+    const std::string_view key = iterator->key().ToStringView();
+    const std::string_view value = iterator->value().ToStringView();
+    on_entry(key, value);
+    if (!page->Offer(key, value)) return;
     step();
   }
 }
@@ -175,11 +177,30 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
                 "writes have to be finished or sorted first (read in the pool)");
 }
 
+std::uint64_t RocksShard::MemtableSteps() {
+  const rocksdb::PerfContext* counted = rocksdb::get_perf_context();
+  return counted->next_on_memtable_count + counted->prev_on_memtable_count;
+}
+
 Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
                                        std::unique_lock<std::mutex> until_viewed) const {
   if (query.end.has_value() && *query.end <= query.begin) return RangePage();
   if (depth == ReadDepth::kMemory && HidesMany()) return TooManySteps();
-  const rocksdb::Slice lower(query.begin);
+  const bool skips_runs = query.living_at && !query.reverse;
+  std::optional<std::string> behind_run;
+  if (skips_runs) behind_run = dead_runs_.EndOfRunAt(query.begin);
+  if (behind_run && query.end) behind_run = std::min(*behind_run, *query.end);
+  const std::string& begin = behind_run ? *behind_run : query.begin;
+  // Who meets a long run comes to the pool.
+  std::optional<DeadRuns::Search> search;
+  if (skips_runs && depth == ReadDepth::kDisk) search.emplace(&dead_runs_, begin, query.end);
+  auto on_entry = [&search, time = time_, searches = search.has_value()](
+                      std::string_view key, std::string_view value) mutable {
+    if (!searches || storage::MayBeDropped(key, value, time)) return;
+    searches = false;
+    search->OnLiving(key);
+  };
+  const rocksdb::Slice lower(begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
   const bool pauses = depth == ReadDepth::kDisk && query.is_over != nullptr;
@@ -202,7 +223,7 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
             MemtableSteps() - steps_before >
                 (query.reverse ? kStepsBackOfAPageMax : kStepsOfAPageMax));
   };
-  TakePage(&iterator, query, pauses, gives_up, &page);
+  TakePage(&iterator, query, pauses, gives_up, on_entry, &page);
   place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
   if (gives_up()) return TooManySteps();
   if (pauses && iterator.paused()) {
@@ -220,6 +241,9 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   const std::uint64_t steps = MemtableSteps() - steps_before;
   if (steps > found->entries.size() + found->passed_over + kSkippedOfAPageMax) {
     found->passed_over = steps - found->entries.size();
+  }
+  if (search && found->passed_over >= kDeadRunMin) {
+    search->Keep(place_.flushes->recent_bytes_max() / kDeadRunsShare);
   }
   return found;
 }
