@@ -156,6 +156,9 @@ const Session* Sessions::Use(SessionId id, Sequence first_unanswered, SessionTim
     const auto answered_end = session.outcomes.lower_bound(first_unanswered);
     staged_outcome_bytes_ -= WeightOf(session.outcomes.begin(), answered_end);
     session.outcomes.erase(session.outcomes.begin(), answered_end);
+    // Boost 1.81 has a wrong assertion for an insertion before the only item of a devector whose
+    // room is all at its back. That cannot be where it begins without room.
+    if (session.outcomes.empty()) session.outcomes = Session::Outcomes();
   }
   return &session;
 }

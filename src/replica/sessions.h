@@ -2,10 +2,12 @@
 // replicated state: every replica holds the same table at the same applied index.
 #pragma once
 
+#include <boost/container/devector.hpp>
 #include <boost/container/flat_map.hpp>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -41,11 +43,16 @@ inline constexpr std::uint64_t kAbandonedAfterUs = std::uint64_t{15} * 60 * 1'00
 inline constexpr std::uint64_t kSequenceLeapMax = std::uint64_t{1} << 32;
 
 struct Session {
+  /// Each write of a busy session takes one from the front: that moves none of the others.
+  using Outcomes =
+      boost::container::flat_map<Sequence, Outcome, std::less<>,
+                                 boost::container::devector<std::pair<Sequence, Outcome>>>;
+
   SessionTime last_used;
   /// Below this the client has every answer. Never decreases.
   Sequence first_unanswered{1};
   /// By sequence, all >= first_unanswered; at most limits::kUnfinishedWritesMax.
-  boost::container::flat_map<Sequence, Outcome> outcomes = {};
+  Outcomes outcomes = {};
   /// Who opened it, as a number (replica::Request::owner); 0: below features::kOwnedSessions.
   std::uint64_t owner = 0;
 

@@ -341,6 +341,28 @@ TEST_F(BoundedOutcomes, WhatClientsHaveAbandonedLeavesFirst) {
   EXPECT_EQ(sessions_.size(), 3U);
 }
 
+TEST(SessionOutcomes, AreAsInAPlainMapWhileTheWindowSlides) {
+  Random random(1);
+  Session::Outcomes outcomes;
+  std::map<Sequence, Outcome> plain;
+  Sequence first(1);
+  for (std::uint64_t step = 0; step < 20'000; ++step) {
+    const Sequence sequence = first + random.Below(100);
+    const Outcome outcome{.version = LogIndex(step), .numbers = {1, 2}};
+    ASSERT_EQ(outcomes.emplace(sequence, outcome).second, plain.emplace(sequence, outcome).second);
+    first = first + random.Below(random.OneIn(500) ? 200 : 2);
+    outcomes.erase(outcomes.begin(), outcomes.lower_bound(first));
+    if (outcomes.empty()) outcomes = Session::Outcomes();  // As Sessions::Use.
+    plain.erase(plain.begin(), plain.lower_bound(first));
+    if (random.OneIn(300)) outcomes.shrink_to_fit();
+    if (random.OneIn(300)) outcomes = Session::Outcomes(outcomes);
+    ASSERT_TRUE(std::ranges::equal(outcomes, plain, [](const auto& a, const auto& b) {
+      return a.first == b.first && a.second == b.second;
+    }));
+    ASSERT_LE(outcomes.capacity(), 1000U);
+  }
+}
+
 TEST_F(BoundedOutcomes, WhatIsAnsweredNeitherCountsNorKeepsItsRoom) {
   for (std::uint64_t id = 1; id <= 2 * kFit; ++id) {
     Fill(id, 7, kFull);
