@@ -24,6 +24,7 @@ asio::awaitable<ErrorCode> Dialer::Connect(Address address, Duration answer_max)
     if (cancelled_) break;
     error = co_await ConnectTo(Tcp::endpoint(one, address.port), answer_max);
     if (!error) break;
+    if (cancelled_) names_->NoteSilent(address.host, one);
   }
   co_return cancelled_ ? ErrorCode(asio::error::operation_aborted) : error;
 }

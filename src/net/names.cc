@@ -36,6 +36,24 @@ void Names::AwaitAnswer(const std::string& text, std::function<void()> then) {
   }
 }
 
+void Names::NoteSilent(const std::string& text, const asio::ip::address& address) {
+  const auto found = names_.find(text);
+  if (found == names_.end()) return;
+  Name& name = found->second;
+  std::erase(name.silent, address);
+  name.silent.push_back(address);
+  PutSilentLast(&name);
+}
+
+void Names::PutSilentLast(Name* name) {
+  Addresses& addresses = name->known.addresses;
+  for (const asio::ip::address& silent : std::exchange(name->silent, {})) {
+    if (std::erase(addresses, silent) == 0) continue;
+    addresses.push_back(silent);
+    name->silent.push_back(silent);
+  }
+}
+
 void Names::LookUp(const std::string& text, Name* name) {
   name->known.is_asked = true;
   name->lookup = std::make_shared<NameLookup>(context_);
@@ -48,6 +66,7 @@ void Names::OnAnswer(Name* name, ErrorCode error, Addresses addresses) {
   name->known.is_asked = false;
   name->known.error = error;
   if (!error) name->known.addresses = std::move(addresses);
+  PutSilentLast(name);
   name->answered_at = MonotonicNow();
   // Not at once: this is inside the look-up, and perhaps inside Ask().
   asio::post(*context_, [ended = std::exchange(name->lookup, nullptr),

@@ -47,15 +47,21 @@ class Names {
   /// Calls `then` when the look-up that is under way has ended; never inside, and not at all where
   /// this ends first.
   void AwaitAnswer(const std::string& name, std::function<void()> then);
+  /// A dial was given up while it waited for this address: from now on that stands behind the
+  /// others of its name. It may have taken all the time of a dial.
+  void NoteSilent(const std::string& name, const asio::ip::address& address);
 
  private:
   struct Name {
     Known known;
+    /// Among its addresses; the one that was silent last at the end.
+    Addresses silent;
     MonotonicTime answered_at = kNever;
     std::shared_ptr<NameLookup> lookup;
     std::vector<std::function<void()>> waiting;
   };
 
+  static void PutSilentLast(Name* name);
   void LookUp(const std::string& text, Name* name);
   void OnAnswer(Name* name, ErrorCode error, Addresses addresses);
   /// Forgets names that nobody asks for now, where there are very many.

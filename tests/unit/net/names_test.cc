@@ -12,6 +12,7 @@
 #include <string>
 #include <thread>
 
+#include "net/dialer.h"
 #include "tests/unit/net/loopback.h"
 
 namespace ringfort::net {
@@ -37,10 +38,11 @@ class NameServer {
   }
 
   [[nodiscard]] const std::string& address() const { return address_; }
-  /// 127.0.0.`host` from now on; 0: no answer.
-  void Set(const std::string& name, char host) {
+  /// 127.0.0.`host` from now on; 0: no answer. With a `second`, that one too.
+  void Set(const std::string& name, char host, char second = 0) {
     const std::lock_guard lock(mutex_);
-    hosts_[name] = host;
+    hosts_[name] = {host, second};
+    std::erase(hosts_[name], 0);
   }
   /// Questions for its IPv4 addresses.
   int Asked(const std::string& name) {
@@ -77,20 +79,22 @@ class NameServer {
     const bool for_ip4 = question.at(at + 2) == kIp4;
     const std::lock_guard lock(mutex_);
     if (for_ip4) ++asked_[name];
-    if (hosts_[name] == 0) return "";
-    // The question, marked as an answer of one record, or of none.
+    if (hosts_[name].empty()) return "";
+    // The question, marked as an answer of so many records.
     std::string answer = question.substr(0, at + 5);
     answer.replace(2, 2, "\x81\x80");
-    answer.replace(6, 6, std::string{0, for_ip4 ? '\1' : '\0', 0, 0, 0, 0});
-    if (!for_ip4) return answer;
-    return answer + std::string{'\xc0', kHeaderBytes, 0, kIp4, 0, 1, 0, 0, 0, 60, 0, 4, 127, 0, 0} +
-           hosts_[name];
+    const std::string hosts = for_ip4 ? hosts_[name] : "";
+    answer.replace(6, 6, std::string{0, static_cast<char>(hosts.size()), 0, 0, 0, 0});
+    for (const char host : hosts) {
+      answer += {'\xc0', kHeaderBytes, 0, kIp4, 0, 1, 0, 0, 0, 60, 0, 4, 127, 0, 0, host};
+    }
+    return answer;
   }
 
   const int socket_;
   std::string address_;
   std::mutex mutex_;
-  std::map<std::string, char> hosts_;
+  std::map<std::string, std::string> hosts_;
   std::map<std::string, int> asked_;
   std::thread thread_;
 };
@@ -146,6 +150,34 @@ TEST_F(NamesTest, WhereANameLedIsKnownWhileNobodyAnswers) {
   EXPECT_EQ(Ask("moves.example").addresses.front().to_string(), "127.0.0.7");
   server_.Set("moves.example", 9);  // Heard when the question is repeated.
   EXPECT_EQ(Await("moves.example").addresses.front().to_string(), "127.0.0.9");
+}
+
+// The run: a client gave the first address all the time of a dial, and began each dial with it.
+TEST_F(NamesTest, AnAddressThatIsSilentIsTriedLast) {
+  server_.Set("two.example", 7, 8);
+  Ask("two.example");
+  const Names::Addresses before = Await("two.example").addresses;
+  ASSERT_EQ(before.size(), 2U);
+  // With its queue full, the kernel drops what asks to connect.
+  asio::io_context context;
+  Tcp::acceptor silent(context, {before.front(), 0});
+  silent.listen(0);
+  Tcp::socket queued(context);
+  queued.connect(silent.local_endpoint());
+
+  Dialer dialer(&loop_.context(), names_.get());
+  std::promise<void> ended;
+  RunOn(&loop_, [&] {
+    asio::co_spawn(
+        loop_.context(), dialer.Connect({"two.example", silent.local_endpoint().port()}, kPatience),
+        [&](const std::exception_ptr& /*none*/, ErrorCode /*aborted*/) { ended.set_value(); });
+  });
+  RunOn(&loop_, [] {});  // It has begun.
+  RunOn(&loop_, [&] { dialer.Cancel(); });
+  ended.get_future().wait();
+  EXPECT_EQ(Ask("two.example").addresses.back(), before.front());
+  ASSERT_TRUE(Eventually([&] { return Ask("two.example").is_asked; }));
+  EXPECT_EQ(Await("two.example").addresses.back(), before.front()) << "also after a look-up";
 }
 
 TEST_F(NamesTest, TheHostsFileAnswersAtOnce) {
