@@ -1,3 +1,4 @@
+#include <csignal>
 #include <random>
 #include <stdexcept>
 #include <string>
@@ -10,6 +11,27 @@
 
 namespace ringfort::sdk {
 namespace {
+
+/// While it lives, a thread that is made takes none of the signals that are sent to the process.
+/// Else a service that blocks SIGTERM later, to wait for it, would be ended by way of that thread.
+class SignalsBlocked {
+ public:
+  SignalsBlocked() {
+    sigset_t blocked;
+    ::sigfillset(&blocked);
+    // Those of the thread's own doing, for crash handlers and profilers.
+    for (const int own : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP, SIGSYS, SIGPROF}) {
+      ::sigdelset(&blocked, own);
+    }
+    ::pthread_sigmask(SIG_BLOCK, &blocked, &before_);
+  }
+  ~SignalsBlocked() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+  SignalsBlocked(const SignalsBlocked&) = delete;
+  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
+
+ private:
+  sigset_t before_{};
+};
 
 class NetHost final : public Host {
  public:
@@ -45,6 +67,7 @@ Result<std::unique_ptr<Host>> MakeNetHost(const ClientOptions& options) {
                   "a token goes with TLS alone, for whoever sees it can use it (set `tls`)");
   }
   try {
+    const SignalsBlocked blocked;
     return std::unique_ptr<Host>(std::make_unique<NetHost>(std::move(credentials)));
   } catch (const std::runtime_error& refused) {  // Asio's system_error, or that of std::thread.
     return Status(Code::kIoError, std::string("the client cannot start its thread: ") +

@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <future>
 #include <optional>
 #include <thread>
@@ -53,6 +54,22 @@ TEST(Connect, SaysSoWhereDescriptorsRunOut) {
     ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
     EXPECT_THAT(status.message(), HasSubstr("Too many open files")) << free << " were free";
   }
+}
+
+// The run: a service blocks SIGTERM after it has connected, to read it from a signalfd. The kernel
+// gave it to the client's thread, and so ended the service.
+TEST_F(ClientTest, ItsThreadTakesNoSignalOfTheProcess) {
+  const auto blocks = [](int signal) {
+    sigset_t blocked;
+    ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+    return ::sigismember(&blocked, signal) == 1;
+  };
+  std::promise<bool> as_it_should;
+  client_->AsyncPut("k", "v", {}, [&](const Result<Version>& /*put*/) {
+    as_it_should.set_value(blocks(SIGTERM) && !blocks(SIGSEGV));
+  });
+  EXPECT_TRUE(as_it_should.get_future().get());
+  EXPECT_FALSE(blocks(SIGTERM)) << "the caller's thread is as it was";
 }
 
 TEST_F(ClientTest, TheWholeDataApi) {
