@@ -43,11 +43,16 @@ Status CheckOthersCannotWrite(const std::string& dir) {
   if (::stat(dir.c_str(), &facts) != 0 || (facts.st_mode & (S_IWGRP | S_IWOTH)) == 0) {
     return Status::Ok();
   }
+  // The kubelet sets this bit, and opens the whole volume to the group again at each mount.
+  const std::string in_a_pod = (facts.st_mode & S_ISGID) == 0
+                                   ? ""
+                                   : "; in Kubernetes: fsGroupChangePolicy OnRootMismatch, and a "
+                                     "--data_dir below the volume's root";
   return {Code::kInvalidArgument,
           dir +
               ": its group, or others, can write it (see that its files are yours, then: chmod "
               "-R go-rwx " +
-              dir + ")"};
+              dir + in_a_pod + ")"};
 }
 
 /// Takes the directory, if it is there, away from others than its user.

@@ -31,13 +31,23 @@ Status Failed(const std::string& what, const std::string& path) {
   return {code, "cannot " + what + " " + path + ": " + std::strerror(errno)};
 }
 
+/// What root hands to another user comes by a group, as a Kubernetes secret does with `fsGroup`.
+Status CheckPrivate(const std::string& path, const struct stat& found) {
+  const bool is_handed_over = found.st_uid == 0 && ::geteuid() != 0;
+  if ((found.st_mode & (is_handed_over ? 037 : 077)) == 0) return Status::Ok();
+  return {Code::kPermissionDenied,
+          is_handed_over
+              ? path + " is open to others than root and the readers of its group (chmod 640 " +
+                    path + "; in Kubernetes: defaultMode 0440, and fsGroup)"
+              : path + " can be read by others than its owner (chmod 600 " + path + ")"};
+}
+
 Result<std::string> Read(const std::string& path, bool secret) {
   const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   struct stat found {};
   if (file.number() < 0 || ::fstat(file.number(), &found) != 0) return Failed("read", path);
-  if (secret && (found.st_mode & 077) != 0) {
-    return Status(Code::kPermissionDenied,
-                  path + " can be read by others than its owner (chmod 600 " + path + ")");
+  if (secret) {
+    if (Status kept = CheckPrivate(path, found); !kept.ok()) return kept;
   }
   std::string text;
   std::string part(std::size_t{16} << 10, '\0');

@@ -21,7 +21,8 @@ inline constexpr const char* kTokenKeysDir = "token-keys";
 
 /// At most 1 MiB. kNotFound when it is not there; kIoError.
 Result<std::string> ReadFile(const std::string& path);
-/// The same, and kPermissionDenied where others than its owner may read it.
+/// The same, and kPermissionDenied where others than its owner may read it. One of root's may be
+/// read by its group, too, if this process is not root.
 Result<std::string> ReadSecret(const std::string& path);
 /// Makes a file that is not there yet, for its owner alone where `secret`; durably. kIoError.
 Status WriteNewFile(const std::string& path, std::string_view text, bool secret);

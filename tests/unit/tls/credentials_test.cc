@@ -1,8 +1,13 @@
 #include "tls/credentials.h"
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <fstream>
+#include <optional>
+#include <vector>
 
 #include "tests/unit/tls/scratch.h"
 #include "tls/files.h"
@@ -66,6 +71,25 @@ TEST_F(CredentialsTest, NewFilesCountAndBrokenOnesChangeNothing) {
   }
   EXPECT_THAT((*keyring)->Refresh(), HasSubstr("count from now on"));
   EXPECT_EQ((*keyring)->current()->own()->name, "bob");
+}
+
+// The run: a pod that is not root gets its key from a secret. That is root's, and read-only: with
+// mode 0400 it could not be read, with 0440 it was refused.
+TEST_F(CredentialsTest, AKeyOfRootsIsTakenFromItsGroup) {
+  constexpr uid_t kSomebody = 4711;
+  const std::string key = Make(auth::Role::kReadOnly, "ada") + "/" + kKeyFile;
+  const int opened = ::open(key.c_str(), O_RDONLY | O_CLOEXEC);  // Its directories are private.
+  const auto code_with = [&](mode_t mode) -> std::optional<Code> {
+    if (::geteuid() != 0 || ::fchmod(opened, mode) != 0 || ::seteuid(kSomebody) != 0) return {};
+    const Code code = ReadSecret("/proc/self/fd/" + std::to_string(opened)).status().code();
+    EXPECT_EQ(::seteuid(0), 0);
+    return code;
+  };
+  const std::vector codes = {code_with(0440), code_with(0444), code_with(0460)};
+  ::close(opened);
+  if (!codes.front()) GTEST_SKIP() << "only root can be another user";
+  EXPECT_THAT(codes,
+              testing::ElementsAre(Code::kOk, Code::kPermissionDenied, Code::kPermissionDenied));
 }
 
 // Neither the size nor the time of a file shows it.
