@@ -46,5 +46,8 @@ inline constexpr std::size_t kWhoMax = 128;
 
 /// Writes of one session that have no answer yet, as a number: replicas keep the outcome of each.
 inline constexpr std::size_t kUnfinishedWritesMax = 1024;
+/// Their increments, as a number; a batch or an increment counts as three at least. A client holds
+/// further writes back by itself.
+inline constexpr std::size_t kUnfinishedIncrementsMax = 2048;
 
 }  // namespace ringfort::limits

@@ -21,16 +21,42 @@ std::uint32_t MaskBit(const std::vector<Node*>& replicas, const Node* node) {
   return std::uint32_t{1} << std::min<std::ptrdiff_t>(found - replicas.begin(), 30);
 }
 
+bool Writes(const Call& call) {
+  return call.is_write || call.is_change;
+}
+
 /// What the call takes of the node's window.
 std::size_t Charge(const Call& call, const Node& node) {
-  const std::size_t answer_bytes = call.is_write ? 0 : node.answer_bytes;
+  const std::size_t answer_bytes = Writes(call) ? 0 : node.answer_bytes;
   return std::max(call.bytes, answer_bytes) + kRequestBytes;
+}
+
+/// Of a read and a write that wait for the same node. Among themselves, each kind keeps its order.
+bool MayPass(const Call& later, const Call& earlier, const Node& node) {
+  return node.window.IsLarge(Charge(earlier, node)) && !node.window.IsLarge(Charge(later, node));
 }
 
 std::uint32_t MillisecondsLeft(Duration left) {
   const auto ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
   return static_cast<std::uint32_t>(
       std::clamp<std::int64_t>(ms, 1, std::numeric_limits<std::uint32_t>::max()));
+}
+
+/// A read may take long at a node that works: a scan over many dead entries, keys on a slow disk.
+/// After so many tries, a probe in each time limit shows whether the node does.
+constexpr std::uint32_t kTriesOfASlowRead = 2;
+
+bool IsSlowRead(const Call& call) {
+  return (call.request.has_get() || call.request.has_scan()) &&
+         call.unanswered_attempts >= kTriesOfASlowRead;
+}
+
+/// How many time limits a try has at a node that answers others meanwhile. Those of a slow read
+/// double with each try, so that it ends whatever it takes, and is not begun too often.
+std::uint32_t TimeoutsOfABusyNode(const Call& call, const Tuning& tuning) {
+  const std::uint32_t of_a_primary = tuning.attempt_timeouts_of_a_busy_primary;
+  if (!IsSlowRead(call)) return call.target == Call::Target::kPrimary ? of_a_primary : 1;
+  return of_a_primary << std::min(call.unanswered_attempts - kTriesOfASlowRead, 16U);
 }
 
 }  // namespace
@@ -125,16 +151,20 @@ void Engine::FillCandidates(Call* call) {
   if (call->target == Call::Target::kMetaPrimary) call->hint = meta_primary_;
 }
 
-Engine::QueuedCalls& Engine::WaitingAt(const Node* node) {
-  while (waiting_.size() <= node->number) waiting_.emplace_back();
-  return waiting_[node->number];
+Engine::QueuedCalls& Engine::WaitingAt(const Node* node, bool writes) {
+  const std::size_t place = 2 * node->number + (writes ? 1 : 0);
+  while (waiting_.size() <= place) waiting_.emplace_back();
+  return waiting_[place];
 }
 
 void Engine::SendInTurn(Call* call, Node* node) {
   // The rest is few and small, and operators need it most when there is no room.
   if (!call->is_for_shard()) return Send(call, node);
   const std::size_t charge = Charge(*call, *node);
-  const bool in_turn = serving_ == node || WaitingAt(node).empty();
+  const QueuedCalls& own = WaitingAt(node, Writes(*call));
+  QueuedCalls& other = WaitingAt(node, !Writes(*call));
+  const bool in_turn =
+      serving_ == node || (own.empty() && (other.empty() || MayPass(*call, *other.front(), *node)));
   if (!in_turn || !node->window.HasRoom(charge)) {
     // Nobody stands in line at a node that does not answer.
     return node->trust == Trust::kGood ? WaitForRoom(call, node) : PauseAfterRound(call);
@@ -155,23 +185,36 @@ void Engine::WaitForRoom(Call* call, Node* node) {
   call->asked = node;
   call->asked_mask &= ~MaskBit(routing_.Replicas(ShardId(call->request.shard())), node);
   wheel_.Set(&call->alarm, call->deadline);
-  WaitingAt(node).PushBack(call);
+  call->turn = ++turns_;
+  WaitingAt(node, Writes(*call)).PushBack(call);
+}
+
+// Where more comes than the node takes, the oldest call is always about to end, and the node would
+// work for nobody. Then the newest goes first (Maurer, Fail at Scale, 2015, "Adaptive LIFO").
+Call* Engine::NextWaiting(Node* node, bool writes) {
+  QueuedCalls& waiting = WaitingAt(node, writes);
+  if (waiting.empty()) return nullptr;
+  const MonotonicTime answered_by =
+      loop_.Now() + std::min<Duration>(2 * node->window.latency(), waiting.front()->timeout / 2);
+  const bool is_late =
+      waiting.front()->deadline < answered_by && waiting.back()->deadline >= answered_by;
+  return is_late ? waiting.back() : waiting.front();
+}
+
+Call* Engine::NextWithRoom(Node* node) {
+  Call* first = NextWaiting(node, /*writes=*/false);
+  Call* second = NextWaiting(node, /*writes=*/true);
+  if (first == nullptr || (second != nullptr && second->turn < first->turn))
+    std::swap(first, second);
+  if (first == nullptr || node->window.HasRoom(Charge(*first, *node))) return first;
+  const bool passes = second != nullptr && MayPass(*second, *first, *node);
+  return passes && node->window.HasRoom(Charge(*second, *node)) ? second : nullptr;
 }
 
 void Engine::ServeWaiting(Node* node) {
-  QueuedCalls& waiting = WaitingAt(node);
-  if (waiting.empty() || shut_down_) return;
+  if (shut_down_) return;
   const Node* before = std::exchange(serving_, node);
-  while (!waiting.empty()) {
-    // Where more comes than the node takes, the oldest call is always about to end, and the node
-    // would work for nobody. Then the newest goes first (Maurer, Fail at Scale, 2015, "Adaptive
-    // LIFO").
-    const MonotonicTime answered_by =
-        loop_.Now() + std::min<Duration>(2 * node->window.latency(), waiting.front()->timeout / 2);
-    const bool is_late =
-        waiting.front()->deadline < answered_by && waiting.back()->deadline >= answered_by;
-    Call* call = is_late ? waiting.back() : waiting.front();
-    if (!node->window.HasRoom(Charge(*call, *node))) break;
+  while (Call* call = NextWithRoom(node)) {
     call->queued.Leave();
     if (loop_.Now() >= call->deadline) {
       OnDeadline(call);
@@ -184,7 +227,7 @@ void Engine::ServeWaiting(Node* node) {
 
 void Engine::ScatterWaiting(Node* node) {
   QueuedCalls scattered;
-  scattered.Splice(&WaitingAt(node));
+  for (const bool writes : {false, true}) scattered.Splice(&WaitingAt(node, writes));
   while (!scattered.empty()) {
     Call* call = scattered.front();
     call->queued.Leave();
@@ -224,6 +267,7 @@ void Engine::Send(Call* call, Node* node) {
   call->attempt_id = nodes_.Send(
       node, call->request,
       [this, call](Result<proto::Response>&& answer) { OnAnswer(call, std::move(answer)); });
+  if (IsSlowRead(*call)) nodes_.Doubt(node);
 }
 
 Duration Engine::AttemptTimeout(const Call& call) const {
@@ -244,10 +288,10 @@ void Engine::OnAttemptTimeout(Call* call) {
   const bool quiet =
       !streams && (node->answers == call->answers_before || node->trust == Trust::kUnresponsive);
   if (call->charged > 0) node->window.Congested(call->asked_at, now);
-  if (streams || (!quiet && call->target == Call::Target::kPrimary &&
-                  ++call->timeouts < tuning_.attempt_timeouts_of_a_busy_primary)) {
+  if (streams || (!quiet && ++call->timeouts < TimeoutsOfABusyNode(*call, tuning_))) {
     call->answers_before = node->answers;
     call->received_before = received;
+    if (IsSlowRead(*call)) nodes_.Doubt(node);
     wheel_.Set(&call->alarm, std::min(call->deadline, now + AttemptTimeout(*call)));
     return;
   }

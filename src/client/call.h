@@ -103,6 +103,8 @@ struct Call {
   /// kNeedsSession: in its shard's queue for a session.
   /// kWaitsForRoom: in the queue of the node that it would ask.
   Hook queued;
+  /// kWaitsForRoom: who has begun to wait later has a higher one.
+  std::uint64_t turn = 0;
   /// The next of deadline, try's timeout, and end of the pause.
   TimerWheel::Alarm alarm;
 

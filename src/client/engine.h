@@ -118,7 +118,11 @@ class Engine : private Sessions::Host {
   void Send(Call* call, Node* node);
   /// Takes the call's try out of its node's window.
   void LeaveWindow(Call* call);
-  [[nodiscard]] QueuedCalls& WaitingAt(const Node* node);
+  [[nodiscard]] QueuedCalls& WaitingAt(const Node* node, bool writes);
+  /// Of the reads, or of the writes; null: none waits.
+  [[nodiscard]] Call* NextWaiting(Node* node, bool writes);
+  /// Of both; null: it has no room.
+  [[nodiscard]] Call* NextWithRoom(Node* node);
   /// Sends what waits for the node, as far as there is room.
   void ServeWaiting(Node* node);
   /// Nothing more is sent to the node for now: what waits for it asks anew.
@@ -179,8 +183,11 @@ class Engine : private Sessions::Host {
   Node* meta_primary_ = nullptr;
   /// By shard: calls whose pause ends when the primary is found.
   std::deque<QueuedCalls> paused_;
-  /// By Node::number: calls that wait until the node's window has room.
+  /// Two for each Node::number: the reads and the writes that wait until the node's window has
+  /// room.
   std::deque<QueuedCalls> waiting_;
+  /// How many calls have begun to wait there.
+  std::uint64_t turns_ = 0;
   /// Whose waiting calls are being sent: they pass those behind them.
   const Node* serving_ = nullptr;
   bool refreshing_ = false;

@@ -4,9 +4,12 @@
 
 namespace ringfort::client {
 
-Sequence SequenceWindow::Take() {
-  RF_CHECK(!full());
+Sequence SequenceWindow::Take(Counters counters) {
+  RF_CHECK(HasRoomFor(counters));
   const Sequence taken = next_;
+  if (counters.most > 0) with_counters_.push_back({taken, counters.most});
+  if (counters.are_several) last_with_several_ = taken;
+  counters_ += counters.most;
   ++next_;
   return taken;
 }
@@ -18,6 +21,9 @@ void SequenceWindow::Finish(Sequence sequence) {
   while (first_ < next_ && finished_[first_.value() % kSpan]) {
     finished_.reset(first_.value() % kSpan);
     ++first_;
+  }
+  while (!with_counters_.empty() && with_counters_.front().first < first_) {
+    counters_ -= with_counters_.pop_front().second;
   }
 }
 

@@ -1,5 +1,5 @@
-// The client's sessions, one per shard: opening, numbering writes, keeping alive
-// [session.client-reopens].
+// The client's sessions, one per shard: opening, numbering writes, resting
+// [session.client-reopens] [session.idle].
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,8 @@ struct Session {
   SequenceWindow window;
   /// When a request by it that succeeded was last sent.
   MonotonicTime used;
+  /// A message without a write has told the shard that it may drop the outcomes below this.
+  Sequence kept_below{1};
 };
 
 /// Lives on the client's loop. A write asks for a number, waits in its shard's queue where it must
@@ -61,7 +63,9 @@ class Sessions {
   using Queue = IntrusiveList<Call, &Call::queued>;
   struct Shard {
     std::shared_ptr<Session> session;
-    /// The call that opens one; null when none is on its way.
+    /// In its place: one that was idle for long, until the shard says whether it still has it.
+    std::shared_ptr<Session> in_doubt;
+    /// The call that asks that, or opens one; null when none is on its way.
     const Call* opening = nullptr;
     /// Why the last attempt to open one failed; ok once one did not.
     Status trouble;
@@ -73,9 +77,14 @@ class Sessions {
   Shard& Of(ShardId shard) { return shards_[shard]; }
   /// Its shard does not know it any more. Writes that wait get another.
   void Forget(const std::shared_ptr<Session>& session);
+  [[nodiscard]] bool IsInDoubt(const Session& session) const;
+  /// One that keeps the session; without one, one that opens another.
+  [[nodiscard]] std::unique_ptr<Call> MakeCall(ShardId shard, const Session* kept) const;
+  /// Gets the shard a session: the one in doubt if it lives, else a new one.
   void Open(ShardId shard);
   void OnOpened(ShardId shard, const Result<proto::Response>& answer);
   void AdmitWaiting(Shard& shard);
+  [[nodiscard]] static bool HasRoomFor(const Shard& shard, const Call& write);
   void Give(Shard& shard, Call* write);
   void KeepIdleSessions();
   void Keep(const std::shared_ptr<Session>& session);

@@ -55,7 +55,8 @@ struct Tuning {
   /// What Window::Allowance() says comes on top.
   Backoff attempt_timeout{std::chrono::milliseconds(300), std::chrono::milliseconds(2400)};
   /// How many of these a primary gets that answers others meanwhile: nobody else could answer
-  /// sooner, and to ask it again would only double its work.
+  /// sooner, and to ask it again would only double its work. A read that has had two tries gets
+  /// them at any replica, and twice as many with each further try.
   std::uint32_t attempt_timeouts_of_a_busy_primary = 3;
   /// A node that has sent so much since a try's last time limit is sending large answers.
   std::uint64_t streaming_bytes = 256 << 10;
@@ -74,9 +75,9 @@ struct Tuning {
   Backoff probe{std::chrono::milliseconds(200), std::chrono::milliseconds(2000)};
   /// Between two fetches of the map that calls asked for.
   Duration refresh_pause = std::chrono::milliseconds(250);
-  /// A session without a write for so long is kept alive by a message.
+  /// So long after a session's last write, one message lets the shard drop its outcomes.
   Duration keep_session_after = std::chrono::minutes(10);
-  /// One that was not kept for so long, as by a client that was frozen, is not used again.
+  /// One that was not used for so long may have expired: its next write waits until that is known.
   Duration doubt_session_after = std::chrono::hours(1);
   /// How long one attempt to open a session, or to keep one, goes on.
   Duration housekeeping_timeout = std::chrono::seconds(5);

@@ -27,6 +27,7 @@ Window::Window(const WindowTuning& tuning)
 void Window::Sent(std::size_t bytes) {
   ++requests_;
   bytes_ += bytes;
+  if (IsLarge(bytes)) large_bytes_ += bytes;
   requests_peak_ = std::max(requests_peak_, requests_);
   bytes_peak_ = std::max(bytes_peak_, bytes_);
 }
@@ -34,12 +35,13 @@ void Window::Sent(std::size_t bytes) {
 void Window::Ended(std::size_t bytes) {
   --requests_;
   bytes_ -= bytes;
+  if (IsLarge(bytes)) large_bytes_ -= bytes;
 }
 
 void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way) {
   const Duration took = now - sent_at;
   latency_ = took;
-  if (bytes >= tuning_->large_bytes) {
+  if (IsLarge(bytes)) {
     large_latency_ = took;
     large_answered_at_ = now;
   }
@@ -79,7 +81,7 @@ Duration Window::RoundTrip(Way way) const {
 }
 
 bool Window::IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const {
-  if (bytes < tuning_->large_bytes || RoundTrip(way) == Duration::max()) return false;
+  if (!IsLarge(bytes) || RoundTrip(way) == Duration::max()) return false;
   const std::chrono::duration<double> own(static_cast<double>(bytes) /
                                           tuning_->large_bytes_per_second);
   return took >
@@ -118,7 +120,7 @@ Duration Window::Allowance(Way way) const {
 Duration Window::AllowanceFor(std::size_t bytes, std::uint32_t unanswered, MonotonicTime sent_at,
                               Way way) const {
   if (shortest_logged_.IsOld(sent_at)) way = Way::kNode;
-  if (bytes < tuning_->large_bytes) return Allowance(way);
+  if (!IsLarge(bytes)) return Allowance(way);
   const Duration grown =
       Allowance(way) * (1 << (2 * std::min(unanswered, 3U)));  // 1, 4, 16, 64 times.
   return large_answered_at_ < sent_at - kBelieved ? grown : std::max(grown, 2 * large_latency_);

@@ -15,8 +15,8 @@ namespace ringfort::client {
 /// when they come slowly, when the node says Overloaded and when a try times out, at most once a
 /// round trip: additive increase, multiplicative decrease (Chiu and Jain, Analysis of the Increase
 /// and Decrease Algorithms, 1989, section 3), with delay as the signal (Brakmo and Peterson, TCP
-/// Vegas, 1995, section 3.2). One request may always be on its way, whatever its size. Lives on the
-/// client's loop.
+/// Vegas, 1995, section 3.2). One large request may always be on its way, whatever its size, and
+/// the narrowest window of small ones beside it. Lives on the client's loop.
 class Window {
  public:
   /// What an answer has waited for. Each way is compared with its own shortest time: a far follower
@@ -27,10 +27,12 @@ class Window {
 
   /// Whether a request of `bytes` may leave now.
   [[nodiscard]] bool HasRoom(std::size_t bytes) const {
-    if (requests_ == 0) return true;
-    return requests_ < static_cast<std::size_t>(requests_max_) &&
-           bytes_ + bytes <= static_cast<std::size_t>(bytes_max_);
+    if (IsLarge(bytes) && large_bytes_ == 0) return true;
+    if (requests_ >= static_cast<std::size_t>(requests_max_)) return false;
+    return bytes_ + bytes <= static_cast<std::size_t>(bytes_max_) ||
+           (!IsLarge(bytes) && bytes_ - large_bytes_ + bytes <= tuning_->bytes_least);
   }
+  [[nodiscard]] bool IsLarge(std::size_t bytes) const { return bytes >= tuning_->large_bytes; }
   /// No more is on its way than the narrowest window takes: that is no queue.
   [[nodiscard]] bool IsNearlyEmpty() const {
     return requests_ < tuning_->requests_least && bytes_ < tuning_->bytes_least;
@@ -97,6 +99,8 @@ class Window {
   const WindowTuning* tuning_;
   std::size_t requests_ = 0;
   std::size_t bytes_ = 0;
+  /// Of bytes_, those of large requests.
+  std::size_t large_bytes_ = 0;
   double requests_max_;
   double bytes_max_;
   /// Below them growth is fast.

@@ -153,7 +153,7 @@ bool Raft::IsQuiesced() const {
   }
   if (role_ != Role::kPrimary || !serving() || leading_.transfer || !reads_.waiting.empty())
     return false;
-  if (members().joint() || !members().learners.empty()) return false;
+  if (members().joint() || !members().learners.empty() || LacksLease()) return false;
   return std::all_of(leading_.progress.begin(), leading_.progress.end(), [&](const auto& one) {
     const Progress& progress = one.second;
     return !progress.connected ||

@@ -127,6 +127,7 @@ void Raft::Tick(MonotonicTime now) {
     RetryReplication(now);
     ConfirmToSuspect(now);
     FinishReads(now);
+    RegainLease(now);
   } else if (now >= campaign_.next_at) {
     if (MayCampaign()) {
       StartPreVote(now);

@@ -107,10 +107,10 @@ class Raft {
   /// kNotPrimary, and kUnavailable while an earlier change is not committed, a new voter has not
   /// caught up, or those who keep up could not end the change.
   Result<LogIndex> ChangeMembers(MonotonicTime now, const MembersChange& change);
-  /// Hands the role over to a voter that keeps up. It gives up its lease for the rest of the term,
-  /// and takes no commands until the other leads: for an election timeout while it catches up,
-  /// and for another from TimeoutNow. kNotPrimary, kUnavailable (not now), kInvalidArgument (no
-  /// such voter).
+  /// Hands the role over to a voter that keeps up. It takes no commands until the other leads: for
+  /// an election timeout while it catches up, and for another from TimeoutNow. With that message it
+  /// gives up its lease for the rest of the term. kNotPrimary, kUnavailable (not now),
+  /// kInvalidArgument (no such voter).
   Status TransferTo(MonotonicTime now, ReplicaId target);
   /// What the Ready with this id stored is synced. Ids come back in order; skipping one reports it
   /// too.
@@ -244,9 +244,13 @@ class Raft {
   [[nodiscard]] const std::map<ReplicaId, Progress>& progress() const { return leading_.progress; }
   [[nodiscard]] ReplicaId self() const { return self_; }
   [[nodiscard]] MonotonicTime vote_lockout() const { return lockout_.until(); }
-  /// To whom the role is being handed over.
+  /// To whom the role is being handed over; that may be this replica itself [lease.regained].
   [[nodiscard]] std::optional<ReplicaId> transferring_to() const {
     return leading_.transfer ? std::optional(leading_.transfer->target) : std::nullopt;
+  }
+  /// It has led until a moment ago, and stands only to have a lease again [lease.regained].
+  [[nodiscard]] bool succeeds_itself() const {
+    return role_ == Role::kCandidate && campaign_.transfer_from == self_;
   }
   /// The voter to hand the role over to: connected, whole, and with the longest log; none when
   /// nobody keeps up.
@@ -293,6 +297,10 @@ class Raft {
 
   // transfer.cc
   void ContinueTransfer(MonotonicTime now);
+  /// Only a new term gives this primary a lease again.
+  [[nodiscard]] bool LacksLease() const { return options_.lease_reads && leading_.lease_given_up; }
+  void RegainLease(MonotonicTime now);
+  [[nodiscard]] bool MayRegainLease(MonotonicTime now) const;
   void StepAside(MonotonicTime now);
   void OnTimeoutNow(MonotonicTime now, const Message& message);
 

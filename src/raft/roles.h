@@ -97,6 +97,8 @@ struct Leading {
   std::optional<Transfer> transfer = std::nullopt;
   /// For the rest of the term: a TimeoutNow may still be on its way.
   bool lease_given_up = false;
+  /// After a transfer that failed: no election for the lease before this [lease.regained].
+  MonotonicTime new_term_from = kNever;
   /// Followers are to be looked at in the next Ready.
   bool replicate_wanted = false;
 };

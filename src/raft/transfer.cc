@@ -1,9 +1,17 @@
 // Handing the role over (Raft thesis, section 3.10) [lease.transfer]: the successor campaigns at
 // once, and nobody waits for the lease that this primary gave up.
+#include <algorithm>
+
 #include "raft/quorum.h"
 #include "raft/raft.h"
 
 namespace ringfort::raft {
+namespace {
+
+/// Time for a successor that is only late, and for a transfer to another.
+constexpr int kTimeoutsBeforeNewTerm = 5;
+
+}  // namespace
 
 Status Raft::TransferTo(MonotonicTime now, ReplicaId target) {
   if (role_ != Role::kPrimary) {
@@ -22,7 +30,6 @@ Status Raft::TransferTo(MonotonicTime now, ReplicaId target) {
                   Effect::kNotApplied);
   }
   leading_.transfer = Leading::Transfer{target, now + options_.election_timeout};
-  leading_.lease_given_up = true;
   ContinueTransfer(now);
   return Status::Ok();
 }
@@ -30,11 +37,13 @@ Status Raft::TransferTo(MonotonicTime now, ReplicaId target) {
 void Raft::ContinueTransfer(MonotonicTime now) {
   if (!leading_.transfer) return;
   Leading::Transfer& transfer = *leading_.transfer;
+  if (transfer.target == self_ && now < transfer.until) return;
   Progress* const progress = FindProgress(transfer.target);
   if (now >= transfer.until || progress == nullptr || !progress->connected) {
     // It may be frozen or cut off, with all entries: it is no successor until it answers again.
     if (progress != nullptr && progress->KeepsUp()) progress->ProbeBehindInflights();
-    leading_.transfer.reset();  // Goes on leading, without the lease.
+    leading_.transfer.reset();
+    leading_.new_term_from = now + kTimeoutsBeforeNewTerm * options_.election_timeout;
     return;
   }
   if (progress->match < log_.last_index()) return;
@@ -42,7 +51,31 @@ void Raft::ContinueTransfer(MonotonicTime now) {
   // The election has its own time: a write before its votes would leave the shard without anybody.
   if (transfer.sent_at == kNever) transfer.until = now + options_.election_timeout;
   transfer.sent_at = now;
+  leading_.lease_given_up = true;
   Send(transfer.target, TimeoutNow{});
+}
+
+// [lease.regained]. Writes that are under way are answered first: the end of a term fails them.
+void Raft::RegainLease(MonotonicTime now) {
+  if (MayRegainLease(now)) {
+    leading_.transfer = Leading::Transfer{self_, now + options_.election_timeout};
+  }
+  if (transferring_to() == self_ && applied_ == log_.last_index()) StartElection(now, self_);
+}
+
+// Only where a majority would vote for it, and no follower loses its snapshot.
+bool Raft::MayRegainLease(MonotonicTime now) const {
+  if (!LacksLease() || leading_.transfer || now < leading_.new_term_from) return false;
+  if (damaged_ || !MayVote() || members().index > commit_ || now >= LeaseUntil(now)) return false;
+  const bool sends_snapshot = std::ranges::any_of(leading_.progress, [now](const auto& one) {
+    const Progress& progress = one.second;
+    return (progress.TakesSnapshot() && progress.snapshot.ordered && progress.snapshot.begun) ||
+           progress.CatchesUp(now);
+  });
+  return !sends_snapshot && QuorumHolds(members(), [&](ReplicaId id) {
+    const auto progress = leading_.progress.find(id);
+    return id == self_ || (progress != leading_.progress.end() && progress->second.KeepsUp());
+  });
 }
 
 ReplicaId Raft::BestSuccessor(const std::function<bool(const Member&)>& may_lead) const {

@@ -77,9 +77,10 @@ bool Replica::AwaitsElection(const std::vector<NodeId>& nodes, MonotonicTime now
 }
 
 bool Replica::Needs(NodeId node, const std::function<bool(NodeId)>& is_heard) const {
-  if (raft_.role() != raft::Role::kPrimary) return false;
   const ReplicaId leaver = ReplicaOn(node);
   if (!raft::IsVoter(raft_.members(), leaver)) return false;
+  // Who succeeds itself knows for a moment of nobody that keeps up.
+  if (raft_.role() != raft::Role::kPrimary) return raft_.succeeds_itself();
   // With a far follower, one of many shards always waits for an answer that is a little overdue.
   const MonotonicTime lately = host_->Now() - options_.raft.election_timeout / 2;
   return !raft::QuorumHolds(raft_.members(), [&](ReplicaId id) {

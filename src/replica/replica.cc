@@ -318,6 +318,7 @@ void Replica::PublishRole(MonotonicTime now) {
   cell_->PublishPrimary(NodeOf(raft_.primary()));
   const std::optional<Term> now_leads = LedTerm();
   const bool stands = raft_.role() == raft::Role::kCandidate;
+  if (stands) handed_to_ = ReplicaId();
   const std::optional<Term> stood_in =
       std::exchange(stands_in_, stands ? std::optional(raft_.term()) : std::nullopt);
   if (stood_in && stood_in != stands_in_ && stood_in != now_leads) cell_->CountLostElection();

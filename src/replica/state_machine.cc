@@ -15,10 +15,6 @@
 namespace ringfort::replica {
 namespace {
 
-/// What the increments of a session's unfinished writes may have led to, as numbers: replicas keep
-/// them all.
-constexpr std::size_t kSessionNumbersMax = 2048;
-
 /// Ranges that are deleted in one piece: each read of the piece looks at all of them.
 constexpr std::size_t kRangesMax = 64;
 
@@ -259,7 +255,7 @@ Result<Outcome> StateMachine::ApplyWrite(LogIndex index, const wire::Command& co
   const Session* session = sessions_.Use(id, first_unanswered, staged_times_.session);
   const std::size_t increments = IncrementsOf(write);
   if (session->outcomes.size() >= limits::kUnfinishedWritesMax ||
-      (increments > 1 && NumbersOf(*session) + increments > kSessionNumbersMax)) {
+      (increments > 1 && NumbersOf(*session) + increments > limits::kUnfinishedIncrementsMax)) {
     return Outcome{Code::kOverloaded, index};  // Not kept: the same write may be tried again later.
   }
   auto outcome = Decide(index, write, batch);

@@ -284,18 +284,32 @@ void Faults::HangLoop() {
   Any().HangLoop(Between(random_, 20ms, random_.OneIn(2) ? 600ms : 2s));
 }
 
+// Before, writes pile up at that node and are answered, and nobody hears that they are committed.
 void Faults::Stutter() {
-  SimulatedNode& gone = Any();
-  if (!gone.running()) return;
-  gone.Kill(Unsynced::kKept);
-  Start(&gone, 500ms);
-  for (const auto& node : *nodes_) {
+  SimulatedNode* gone = &Any();
+  if (!gone->running()) return;
+  const auto at = [this](Duration wait, auto happen) {
+    events_->After(wait, nullptr, "stutter", std::move(happen));
+  };
+  for (const auto& owned : *nodes_) {
+    SimulatedNode* node = owned.get();
+    if (node == gone) continue;
+    const auto lag = [this, gone, node](Duration by) {
+      return [=, this] { network_->Lag(gone->id(), node->id(), env::Lane::kBulk, by); };
+    };
+    node->HangLoop(100ms);
+    at(99ms, lag(500ms));
+    at(600ms, lag(0ms));
     const Duration pause = Between(random_, 10ms, 40ms);
-    for (Duration at = 50ms; at < 500ms; at += pause) {
-      events_->After(at, nullptr, "stutter",
-                     [node = node.get(), pause] { node->HangLoop(pause - 1ms); });
+    for (Duration wait = 180ms; wait < 630ms; wait += pause) {
+      at(wait, [node, pause] { node->HangLoop(pause - 1ms); });
     }
   }
+  at(130ms, [this, gone] {
+    if (healed_ || !gone->running()) return;
+    gone->Kill(Unsynced::kKept);
+    Start(gone, 500ms);
+  });
 }
 
 void Faults::Cut() {

@@ -25,6 +25,34 @@ class ReplicaReadsTest : public ClientFixture {
   }
 };
 
+// The run: no try had more than 2.4 s, so such a read was begun again until its deadline.
+TEST_F(ReplicaReadsTest, OneThatTakesLongEndsAtANodeThatWorks) {
+  cluster_.SetPrimaries(1);
+  cluster_.service_time = [](std::uint32_t node, const proto::Request& request) {
+    const bool reads = node == 1 || request.get().consistency() == proto::Get::ANY_REPLICA;
+    return request.has_get() && reads ? Duration(20s) : Duration(100us);
+  };
+  for (const Consistency consistency : {Consistency::kLinearizable, Consistency::kAnyReplica}) {
+    const auto read = Get(KeyIn(0), {.timeout = 60s, .consistency = consistency});
+    loop_.RunFor(60s);
+    EXPECT_EQ(Wait(read).status().code(), Code::kNotFound) << Wait(read).status().ToString();
+  }
+}
+
+TEST_F(ReplicaReadsTest, OneThatTakesLongLeavesANodeThatFreezes) {
+  cluster_.SetPrimaries(1);
+  cluster_.service_time = [](std::uint32_t node, const proto::Request& request) {
+    return request.has_get() && node == 1 ? Duration(1h) : Duration(100us);
+  };
+  const auto read = Get(KeyIn(0), {.timeout = 10min});
+  loop_.RunFor(60s);
+  cluster_.Freeze(1);
+  cluster_.SetPrimaries(2);
+  const MonotonicTime frozen_at = loop_.Now();
+  EXPECT_EQ(Wait(read).status().code(), Code::kNotFound);
+  EXPECT_LT(read->at - frozen_at, 6s);
+}
+
 TEST_F(ReplicaReadsTest, ASlowReplicaIsAskedNowAndThen) {
   cluster_.service_time = [](std::uint32_t node, const proto::Request& /*request*/) {
     return node == 2 ? Duration(10ms) : Duration(100us);

@@ -74,5 +74,21 @@ TEST(SequenceWindowTest, AgreesWithASetOfWhatIsUnfinished) {
   }
 }
 
+// [session.counters]
+TEST(SequenceWindow, CountersAreBoundedOnlyAroundABatchWithSeveral) {
+  constexpr Counters kOne{3, false};
+  constexpr Counters kMany{64, true};
+  SequenceWindow window;
+  for (int i = 0; i < 1000; ++i) window.Take(kOne);
+  EXPECT_FALSE(window.HasRoomFor(kMany));
+  for (std::uint64_t i = 1; i <= 1000; ++i) window.Finish(Sequence(i));
+  const Sequence batch = window.Take(kMany);
+  std::size_t behind = 0;
+  for (; window.HasRoomFor(kOne); ++behind) window.Finish(window.Take(kOne));
+  EXPECT_EQ(behind, (limits::kUnfinishedIncrementsMax - 64) / 3);
+  window.Finish(batch);
+  EXPECT_TRUE(window.HasRoomFor(kMany));
+}
+
 }  // namespace
 }  // namespace ringfort::client

@@ -240,16 +240,49 @@ TEST_F(SessionsTest, FirstUnansweredAgreesWithADumbTwin) {
   }
 }
 
-TEST_F(SessionsTest, AnIdleSessionIsKeptAlive) {
+// [session.counters]
+TEST_F(SessionsTest, BatchesWaitWhileTheirIncrementsWouldBeRefused) {
+  Batch batch(KeyIn(0));
+  for (std::size_t i = 0; i < limits::kBatchIncrementsMax; ++i) batch.Increment("n", 1);
+  std::uint64_t span_max = 0;
+  cluster_.answer = [&](std::uint32_t, const proto::Request& request) {
+    const proto::Write& write = request.write();
+    span_max = std::max(span_max, write.sequence() - write.first_unanswered() + 1);
+    return std::nullopt;
+  };
+  FateOfWrites({Fate::kLoseRequest});
+  int ended = 0;
+  for (int i = 0; i < 100; ++i) frontend_->Write(batch, {}, [&](const auto&) { ++ended; });
+  loop_.RunFor(2s);
+  EXPECT_EQ(ended, 100);
+  EXPECT_EQ(span_max * limits::kBatchIncrementsMax, limits::kUnfinishedIncrementsMax);
+}
+
+// [session.idle]
+TEST_F(SessionsTest, AnIdleSessionSaysOnceThatItHasAllAnswers) {
+  for (std::uint64_t writes = 1; writes <= 2; ++writes) {
+    ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+    cluster_.arrivals.clear();
+    loop_.RunFor(3h);
+    EXPECT_EQ(
+        cluster_.CountArrivals([](const auto& one) { return one.request.has_keep_session(); }), 1u);
+    EXPECT_EQ(cluster_.CountArrivals([&](const auto& one) {
+      return one.request.keep_session().first_unanswered() == writes + 1;
+    }),
+              1u);
+  }
+}
+
+TEST_F(SessionsTest, OneThatWasIdleForLongIsUsedAgainIfItsShardHasIt) {
   ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+  loop_.RunFor(3h);
   cluster_.arrivals.clear();
-  loop_.RunFor(1h);
-  const std::size_t kept = cluster_.CountArrivals([](const auto& arrival) {
-    return arrival.request.has_keep_session() &&
-           arrival.request.keep_session().first_unanswered() == 2;
-  });
-  EXPECT_GE(kept, 5u);
-  EXPECT_LE(kept, 6u);
+  const auto first = Put(KeyIn(0), "w");
+  EXPECT_TRUE(Wait(Put(KeyIn(0), "x")).ok());
+  EXPECT_TRUE(Wait(first).ok());
+  ASSERT_EQ(cluster_.arrivals.size(), 3u);
+  EXPECT_TRUE(cluster_.arrivals.front().request.has_keep_session());
+  EXPECT_EQ(cluster_.arrivals.back().request.write().sequence(), 3u);
 }
 
 TEST_F(SessionsTest, AnIdleSessionThatExpiredAnywayIsForgotten) {
@@ -263,7 +296,7 @@ TEST_F(SessionsTest, AnIdleSessionThatExpiredAnywayIsForgotten) {
 
 // The run: a client is frozen for a day. Its first write met a dead connection, and then heard that
 // its session had expired: nobody could tell whether it had happened.
-TEST_F(SessionsTest, OneThatWasNotKeptForLongIsNotUsedAgain) {
+TEST_F(SessionsTest, OneThatWasIdleForLongIsNotUsedUnasked) {
   ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
   loop_.Skip(25h);
   cluster_.ExpireSessions(0);

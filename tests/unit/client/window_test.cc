@@ -203,6 +203,37 @@ TEST_F(BusyNode, OneSlowWriteAmongQuickOnesDelaysNoFailover) {
   EXPECT_LE(loop_.Now() - frozen_at, 305ms);
 }
 
+// The run: one thread of a service puts 8 MiB again and again. The others got one answer for each.
+TEST_F(BusyNode, SmallCallsDoNotWaitForLargeOnes) {
+  Await(Put(KeyIn(0), "v"));
+  cluster_.service_time = [](std::uint32_t, const proto::Request& request) {
+    return request.has_write() ? Duration(200ms) : Duration(0);
+  };
+  const std::string value(std::size_t{8} << 20, 'x');
+  const auto sent = Put(KeyIn(0), value);
+  const auto waits = Put(KeyIn(0), value);
+  const MonotonicTime start = loop_.Now();
+  for (int i = 0; i < 100; ++i) Await(Get(KeyIn(0, 1)));
+  EXPECT_LT(loop_.Now() - start, 100ms);
+  const auto last = Put(KeyIn(0), "small");
+  EXPECT_LT(Wait(sent).value(), Wait(waits).value());
+  EXPECT_LT(Wait(waits).value(), Wait(last).value()) << "no write passes another";
+}
+
+// The run: they were taken to be as large as the answers to earlier gets, and went one by one.
+TEST_F(BusyNode, PutsWithoutASessionAreSmallAfterLargeGets) {
+  ASSERT_TRUE(Wait(Put(KeyIn(0), std::string(std::size_t{4} << 20, 'x'))).ok());
+  for (int i = 0; i < 8; ++i) Await(Get(KeyIn(0)));
+  cluster_.answer = [](std::uint32_t, const proto::Request&) {
+    return FakeCluster::Error(Code::kDiskFull, "at once", Effect::kNotApplied);
+  };
+  const MonotonicTime start = loop_.Now();
+  Handle<Result<Version>> last;
+  for (int i = 0; i < 60; ++i) last = Put(KeyIn(0, 1), "v", {.at_least_once = true});
+  Await(last);
+  EXPECT_LE(loop_.Now() - start, 2 * FakeCluster::kOneWay);
+}
+
 TEST_F(BusyNode, LargeValuesAreSentOnce) {
   ServeOneByOne(6 << 20, 0us);
   std::vector<Handle<Result<Version>>> puts;
