@@ -195,9 +195,7 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
                        Microseconds(part.latencies.Percentile(0.5)) / 1000,
                        Microseconds(part.latencies.Percentile(0.99)) / 1000});
     if (!line.Has("interval")) {
-      progress.Show(ctl::BarText(std::min(1.0, passed / whole)) + "  " +
-                    cli::CountText(static_cast<std::uint64_t>(PerSecond(part))) + "/s  " +
-                    cli::FixedText(std::max(0.0, whole - passed), 0) + " s left");
+      progress.Show(ctl::TimedLine(passed, whole, PerSecond(part)));
     } else if (as_json) {
       intervals.push_back(FiguresJson(part));
     } else {

@@ -8,6 +8,7 @@
 #include "ringfort/limits.h"
 #include "tools/bench/ledger_command.h"
 #include "tools/bench/load.h"
+#include "tools/bench/pattern.h"
 #include "tools/bench/probe.h"
 #include "tools/cli/cluster_flags.h"
 #include "tools/cli/command_line.h"
@@ -138,6 +139,21 @@ std::vector<BenchCommand> Commands() {
   file_to_read.default_value = "ledger.txt";
   std::vector<BenchCommand> commands = LoadCommands();
   const std::vector<BenchCommand> more = {
+      {{.name = "pattern",
+        .summary = "Uses the cluster as services do: queues, carts, hot keys.",
+        .details = "One round of queue: put at the tail, scan for the head, delete that. carts: "
+                   "put three entries, delete their range. hot-key: increment the one counter of "
+                   "all. hot-shard: put under the one shard key of all. counters: increment 16 "
+                   "under it, in a batch. beside-large: one caller puts 8 MiB there, the others "
+                   "get a key that is absent. The keys begin with pattern/.",
+        .flags = {{.name = "name",
+                   .kind = FlagKind::kChoice,
+                   .default_value = "queue",
+                   .help = "of the pattern",
+                   .choices = PatternNames()},
+                  Number("outstanding", "64", "callers, each with one round under way", 1, 16'384),
+                  Seconds("10s")}},
+       RunPattern},
       {{.name = "probe",
         .summary = "Writes to every shard and tells for how long writes failed or hung.",
         .details =

@@ -101,6 +101,14 @@ class BenchTest(unittest.TestCase):
                 self.assertIn("did not find what a load writes", bench.communicate()[1])
             self.assertEqual(bench.returncode, 1)
 
+    def test_patterns(self):
+        with Cluster(shards=4) as cluster:
+            for name in ("queue", "carts", "hot-key", "hot-shard", "counters", "beside-large"):
+                # So many of counters have more increments under way than a session may [session.counters].
+                ran = cluster.Bench("pattern", f"--name={name}", "--outstanding=256", "--seconds=1s", "--timeout=30s")
+                self.assertEqual(ran["errors"], {})
+                self.assertGreater(ran["rounds_per_second"], 0)
+
     def test_what_is_loaded_has_the_time_to_live(self):
         with Cluster(shards=4) as cluster:
             cluster.Bench("get", *SHORT, "--phase=load", "--ttl=1h")

@@ -55,6 +55,12 @@ std::string ProgressLine(const ProgressState& state) {
   return line;
 }
 
+std::string TimedLine(double passed_s, double whole_s, double per_second) {
+  return BarText(std::min(1.0, passed_s / whole_s)) + "  " +
+         cli::CountText(static_cast<std::uint64_t>(per_second)) + "/s  " +
+         cli::FixedText(std::max(0.0, whole_s - passed_s), 0) + " s left";
+}
+
 std::string SummaryLine(const ProgressState& state) {
   return cli::CountText(state.entries) + " entries, " + cli::BytesText(state.bytes) + " in " +
          cli::DurationText(state.elapsed) + " (" + RateText(state) + ")";

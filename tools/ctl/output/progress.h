@@ -25,6 +25,8 @@ std::string BarText(double part);
 /// "[#######-------] 48 %  1,234 entries  56.7 MB  12,345/s  3.2 s left"; without a total, no bar
 /// and no rest.
 std::string ProgressLine(const ProgressState& state);
+/// "[#######-------] 48 %  12,345/s  3 s left", of work that takes `whole_s` seconds.
+std::string TimedLine(double passed_s, double whole_s, double per_second);
 /// "1,234 entries, 56.7 MB in 1.2 s (1,028/s)"
 std::string SummaryLine(const ProgressState& state);
 
