@@ -132,6 +132,8 @@ constexpr std::array kNamed{
           "How often the node's stores were put aside.", nullptr, true},
     Named{"replicas_quiesced", "ringfort_replicas_quiesced",
           "Replicas that are silent until something comes.", nullptr, true},
+    Named{"shards_behind", "ringfort_shards_behind",
+          "Shards of the node that have not caught up since it started.", nullptr, true},
     Named{"expired_entries", "ringfort_expired_entries",
           "Entries whose time has ended and that still take space.", nullptr, true},
     Named{"certificate_expires_in_s", "ringfort_certificate_expires_in_seconds",

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -58,8 +59,10 @@ struct Part {
   /// What the newest entries of their logs take in memory.
   std::uint64_t log_bytes = 0;
   std::uint64_t quiesced = 0;
+  std::vector<ShardId> caught_up;
 
   void Add(const replica::Replica& replica) {
+    if (replica.raft().HasCaughtUp()) caught_up.push_back(replica.shard());
     digest += DigestOf(replica);
     log_bytes += replica.raft().log().cached_bytes();
     quiesced += replica.IsQuiesced() ? 1 : 0;
@@ -104,6 +107,20 @@ void AddBusiest(const std::vector<Part>& parts, std::size_t count, proto::NodeSt
   for (auto one = all.begin(); one != all.end() && count > 0; ++one, --count) {
     *status->add_replicas() = std::move(one->second);
   }
+}
+
+/// Of the shards in which that node votes. By the map, since a replica that was lost is in no part.
+/// The meta group is left out: shards serve without it [member.without-meta].
+std::uint64_t ShardsBehind(const ring::ClusterMap& map, NodeId node,
+                           const std::vector<Part>& parts) {
+  std::set<ShardId> caught_up;
+  for (const Part& part : parts) caught_up.insert(part.caught_up.begin(), part.caught_up.end());
+  std::uint64_t behind = 0;
+  for (std::uint32_t i = 0; i < map.shards(); ++i) {
+    const ShardId shard(i);
+    if (std::ranges::count(map.ReplicasOf(shard), node) > 0 && !caught_up.contains(shard)) ++behind;
+  }
+  return behind;
 }
 
 }  // namespace
@@ -156,6 +173,11 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
           replicas.set_replicas_digest(digest);
           Count("log_entries_bytes", log_bytes, &replicas);
           Count("replicas_quiesced", quiesced, &replicas);
+          if (waited_for.empty()) {
+            const std::uint64_t behind = caught_up_ ? 0 : ShardsBehind(*map(), self_.node, parts);
+            caught_up_ = behind == 0;
+            Count("shards_behind", behind, &replicas);
+          }
           if (asked.busiest() > 0) glance_ = {now, asked.busiest(), replicas};
           proto::Response response = StatusWith(std::move(replicas), asked);
           // It may have begun to serve since its replicas were counted.

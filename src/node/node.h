@@ -212,6 +212,9 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
     std::uint32_t busiest = 0;
     proto::NodeStatus replicas;
   } glance_;
+  /// A status has found no shard behind since the start. What falls behind later does not count:
+  /// load must not make a node unready.
+  bool caught_up_ = false;
   /// Nodes whose process is known to be gone.
   std::set<NodeId> gone_;
   /// Until when peers that have not answered a hello, and so have not taken this start, are waited

@@ -48,6 +48,14 @@ bool Raft::MayVote() const {
   return IsVoter(members(), self_);
 }
 
+// A new primary tells a stale commit index until it has committed in its own term.
+bool Raft::HasCaughtUp() const {
+  if (role_ == Role::kPrimary) return serving();
+  return MayVote() && !suspect() && !diverged() && following_.commit_to_reach &&
+         commit_ >= *following_.commit_to_reach &&
+         log_.TermAt(commit_) == std::optional<Term>(term());
+}
+
 // Also who is a voter no more, by a change that may not be committed: the others may lack it, and
 // need this replica's vote or its log (thesis 4.2.2). Changes before the newest are committed.
 bool Raft::MayCampaign() const {

@@ -223,6 +223,9 @@ class Raft {
   [[nodiscard]] bool LeadsCaughtUp() const {
     return role_ == Role::kPrimary && applied_ + 1 >= leading_.term_start;
   }
+  /// A voter that has had, at some moment of this term, all that it knew to be committed. It says
+  /// nothing of what is applied, and no rule of safety rests on it.
+  [[nodiscard]] bool HasCaughtUp() const;
   /// The term in which this follower follows a primary [liveness.follow]: term synced, and the
   /// primary told.
   [[nodiscard]] std::optional<Term> follows() const {

@@ -366,6 +366,9 @@ void Raft::OnAppendRequest(MonotonicTime now, const Message& message,
     Refuse(request, /*diverged=*/true);
     return;
   }
+  if (!following_.commit_to_reach || commit_ < *following_.commit_to_reach) {
+    following_.commit_to_reach = request.commit;
+  }
   if (suspect() && !following_.sure_at && request.primary_last > LogIndex())
     following_.sure_at = request.primary_last;
   if (!suspect() && following_.follows != std::optional<Term>(term())) following_.wanted = true;

@@ -25,6 +25,8 @@ struct Following {
   Term diverged_in = {};
   /// The log equals the current primary's up to here. Reset when the term changes.
   LogIndex matched = {};
+  /// What its primary said last to be committed. Once it is reached here, it stays for the term.
+  std::optional<LogIndex> commit_to_reach = std::nullopt;
   MonotonicTime primary_heard_at = kNever;
   bool primary_down = false;
   /// Suspect: the end of the primary's log when it first said so in this term, which it does only
@@ -43,6 +45,7 @@ struct Following {
   void OnNewTerm() {
     StopFollowing();
     matched = LogIndex();
+    commit_to_reach.reset();
     sure_at.reset();
     primary_heard_at = kNever;
     primary_down = false;

@@ -22,7 +22,7 @@ constexpr char kIndex[] =
     "/metrics          for Prometheus\n"
     "/metrics?shards   also for each shard\n"
     "/livez            200 as long as the node answers at all\n"
-    "/readyz           200 while it can serve; 503 and the reason otherwise\n"
+    "/readyz           200 while it can serve and has caught up; 503 and the reason otherwise\n"
     "/readyz?verbose   each check, a line\n"
     "/debug/threads    what each thread of the node does now\n"
     "/debug/heap       who holds its memory, sampled from the first call on, for jeprof; ?off ends "
@@ -47,6 +47,12 @@ std::string CountOf(const proto::NodeStatus& status, const char* what,
          what;
 }
 
+std::string WhatIsBehind(const proto::NodeStatus& status) {
+  const auto behind = std::ranges::find(status.counters(), "shards_behind", &proto::Counter::name);
+  if (behind == status.counters().end() || behind->value() == 0) return {};
+  return std::to_string(behind->value()) + " of its shards have not caught up since it started";
+}
+
 }  // namespace
 
 net::HttpAnswer Readiness(const proto::NodeStatus& status, Duration log_stalled_for, bool verbose) {
@@ -63,7 +69,8 @@ net::HttpAnswer Readiness(const proto::NodeStatus& status, Duration log_stalled_
        CountOf(status, "have damaged data",
                [](const proto::ReplicaStatus& replica) { return !replica.damage().empty(); })},
       {"shards",
-       CountOf(status, "have no primary that hears of a majority", monitor::LacksPrimary)}};
+       CountOf(status, "have no primary that hears of a majority", monitor::LacksPrimary)},
+      {"caught-up", WhatIsBehind(status)}};
   net::HttpAnswer answer;
   for (const Check& check : checks) {
     const bool holds = check.failure.empty();

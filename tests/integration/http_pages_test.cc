@@ -4,10 +4,13 @@
 #include <array>
 #include <chrono>
 #include <deque>
+#include <filesystem>
+#include <map>
 #include <mutex>
 #include <string>
 #include <thread>
 
+#include "base/random.h"
 #include "net/http_server.h"
 #include "tests/integration/local_cluster.h"
 #include "tests/unit/net/loopback.h"
@@ -28,12 +31,15 @@ class HttpPages : public testing::Test {
   void SetUp() override {
     for (std::uint32_t node = 1; node <= 3; ++node) {
       ports_[node] = FreePort();
-      cluster_.Start(node, {"--http_listen=127.0.0.1:" + std::to_string(ports_[node])});
+      Start(node);
     }
-    ASSERT_TRUE(Eventually(seconds(20), [&] {
-      return cluster_.Runs(1) && Get(1, "/readyz").starts_with("HTTP/1.1 200 ");
-    })) << cluster_.Output(1);
+    ASSERT_TRUE(Eventually(seconds(20), [&] { return cluster_.Runs(1) && IsReady(1); }))
+        << cluster_.Output(1);
   }
+  void Start(std::uint32_t node) {
+    cluster_.Start(node, {"--http_listen=127.0.0.1:" + std::to_string(ports_[node])});
+  }
+  bool IsReady(std::uint32_t node) { return Get(node, "/readyz").starts_with("HTTP/1.1 200 "); }
   /// Empty where nobody listens yet.
   std::string Get(std::uint32_t node, const std::string& target) {
     try {
@@ -51,8 +57,7 @@ class HttpPages : public testing::Test {
 
 TEST_F(HttpPages, TellWhetherTheNodeCanServe) {
   cluster_.Kill(2);
-  EXPECT_TRUE(
-      Eventually(seconds(10), [&] { return Get(1, "/readyz").starts_with("HTTP/1.1 200 "); }))
+  EXPECT_TRUE(Eventually(seconds(10), [&] { return IsReady(1); }))
       << "two of three are enough: " << Get(1, "/readyz");
   cluster_.Kill(3);
   EXPECT_TRUE(Eventually(seconds(10), [&] {
@@ -61,6 +66,61 @@ TEST_F(HttpPages, TellWhetherTheNodeCanServe) {
            std::string::npos;
   })) << Get(1, "/readyz");
   EXPECT_TRUE(Get(1, "/livez").starts_with("HTTP/1.1 200 "));
+}
+
+/// An orchestrator ends the next node as soon as the last one is ready. Snapshots are slow here.
+class RollingUpdate : public HttpPages {
+ protected:
+  RollingUpdate() {
+    cluster_.AddFlags({"--log_segment_mb=1", "--log_mb=8", "--snapshot_bytes_per_second=4000000"});
+  }
+  /// Node 3 is away meanwhile. 20 MiB that no compression makes smaller.
+  void WriteMoreThanTheLogHolds(Client& client) {
+    Random random(1);
+    std::string value(256 << 10, '\0');
+    for (int i = 0; i < 80; ++i) {
+      for (char& byte : value) byte = static_cast<char>(random.Below(256));
+      ASSERT_TRUE(client.Put("key-" + std::to_string(i), value).ok());
+    }
+  }
+  void ExpectAllOnNode3WhenItIsReady(Client& client) {
+    std::map<std::uint32_t, std::uint64_t> committed;
+    for (const std::uint32_t node : {1U, 2U}) {
+      const auto status = client.NodeStatus(node).value();
+      for (const auto& replica : status.replicas) {
+        committed[replica.shard] = std::max(committed[replica.shard], replica.commit);
+      }
+    }
+    Start(3);
+    ASSERT_TRUE(Eventually(seconds(60), [&] { return IsReady(3); })) << Get(3, "/readyz");
+    const auto status = client.NodeStatus(3).value();
+    EXPECT_EQ(status.replicas.size(), committed.size());
+    for (const auto& replica : status.replicas) {
+      EXPECT_GE(replica.commit, committed[replica.shard]) << "shard " << replica.shard;
+      EXPECT_NE(replica.role, ReplicaRole::kLearner) << "shard " << replica.shard;
+    }
+  }
+};
+
+TEST_F(RollingUpdate, WaitsForANodeThatIsBehindOrHasLostItsDisk) {
+  Client client = cluster_.Connect(seconds(20));
+  ASSERT_TRUE(Eventually(seconds(20), [&] { return cluster_.CaughtUp(client); }));
+  cluster_.Kill(3);
+  ASSERT_NO_FATAL_FAILURE(WriteMoreThanTheLogHolds(client));
+  ASSERT_NO_FATAL_FAILURE(ExpectAllOnNode3WhenItIsReady(client));
+  cluster_.Kill(3);
+  std::filesystem::remove_all(cluster_.data_dir(3));
+  ExpectAllOnNode3WhenItIsReady(client);
+}
+
+TEST_F(RollingUpdate, NeedsOnlyAMajorityAfterAllWereDown) {
+  Client client = cluster_.Connect(seconds(20));
+  ASSERT_TRUE(Eventually(seconds(20), [&] { return cluster_.CaughtUp(client); }));
+  for (const std::uint32_t node : {1U, 2U, 3U}) cluster_.Kill(node);
+  Start(1);
+  Start(2);
+  EXPECT_TRUE(Eventually(seconds(30), [&] { return IsReady(1) && IsReady(2); }))
+      << Get(1, "/readyz") << Get(2, "/readyz");
 }
 
 // The page that people look at, and what it is told.

@@ -48,6 +48,7 @@ proto::NodeStatus SomeStatus() {
                            "peer_messages_too_large",
                            "replicas_quarantined",
                            "replicas_quiesced",
+                           "shards_behind",
                            "copies_damaged_lately",
                            "stores_quarantined",
                            "expired_entries",

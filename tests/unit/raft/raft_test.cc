@@ -88,6 +88,26 @@ TEST_F(Core, VotesForNobodyWhoseLogIsBehind) {
   EXPECT_FALSE(std::get<VoteReply>(said_->body).granted);
 }
 
+TEST_F(Core, HasCaughtUpOnceItHasWhatIsCommittedInThisTerm) {
+  const auto append = [this](std::uint64_t term, std::uint64_t index, std::uint64_t commit) {
+    AppendRequest request;
+    request.previous_index = LogIndex(index - 1);
+    request.previous_term = raft_->log().TermAt(request.previous_index).value_or(Term(term));
+    request.commit = LogIndex(commit);
+    request.entries.push_back({Term(term), LogIndex(index), EntryKind::kNoop, {}});
+    Hear(2, Term(term), request);
+    return raft_->HasCaughtUp();
+  };
+  EXPECT_FALSE(raft_->HasCaughtUp());
+  EXPECT_FALSE(append(1, 3, 2)) << "refused";
+  EXPECT_FALSE(append(1, 1, 2));
+  EXPECT_FALSE(append(1, 2, 3)) << "the primary has gone on";
+  EXPECT_TRUE(append(1, 3, 3));
+  EXPECT_TRUE(append(1, 4, 1000)) << "load does not take it back";
+  EXPECT_FALSE(append(2, 5, 4)) << "a new primary does not know yet what is committed";
+  EXPECT_TRUE(append(2, 6, 5));
+}
+
 // A node that promises to other primaries all the time could never commit in the shards that it
 // leads.
 TEST_F(Core, PromisesMadeWhileLeadingDoNotHoldBackCommits) {

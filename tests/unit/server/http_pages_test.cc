@@ -20,8 +20,9 @@ TEST(Readiness, OfANodeThatIsWell) {
   const net::HttpAnswer answer = Readiness(Well(), seconds(0), /*verbose=*/false);
   EXPECT_EQ(answer.status, 200U);
   EXPECT_EQ(answer.body, "ready\n");
-  EXPECT_EQ(Readiness(Well(), seconds(0), /*verbose=*/true).body,
-            "[+]serving ok\n[+]log ok\n[+]disk ok\n[+]data ok\n[+]shards ok\nready\n");
+  EXPECT_EQ(
+      Readiness(Well(), seconds(0), /*verbose=*/true).body,
+      "[+]serving ok\n[+]log ok\n[+]disk ok\n[+]data ok\n[+]shards ok\n[+]caught-up ok\nready\n");
 }
 
 TEST(Readiness, NamesEachReason) {
@@ -29,6 +30,9 @@ TEST(Readiness, NamesEachReason) {
   status.set_disk_room(proto::NodeStatus::FULL);
   status.mutable_replicas(0)->set_primary(0);
   status.mutable_replicas(1)->set_damage("a table cannot be read");
+  proto::Counter* behind = status.add_counters();
+  behind->set_name("shards_behind");
+  behind->set_value(3);
   const net::HttpAnswer answer = Readiness(status, seconds(5), /*verbose=*/false);
   EXPECT_EQ(answer.status, 503U);
   EXPECT_EQ(answer.body,
@@ -36,6 +40,7 @@ TEST(Readiness, NamesEachReason) {
             "[-]disk: it is full\n"
             "[-]data: 1 of 2 replicas have damaged data\n"
             "[-]shards: 1 of 2 replicas have no primary that hears of a majority\n"
+            "[-]caught-up: 3 of its shards have not caught up since it started\n"
             "not ready\n");
 }
 
