@@ -10,6 +10,4 @@ foreach(suite unit contract golden raft_scripts sim integration/scripts integrat
 endforeach()
 
 get_property(programs GLOBAL PROPERTY RINGFORT_TEST_PROGRAMS)
-ringfort_share_headers(PROGRAMS ${programs} HEADERS
-  <condition_variable> <deque> <filesystem> <fstream> <future> <span> <thread> <gmock/gmock.h>
-  <ringfort/client.pb.h> <ringfort/disk.pb.h> <ringfort/meta.pb.h> <ringfort/peer.pb.h>)
+ringfort_share_headers(TARGETS ${programs} HEADERS ${RINGFORT_STANDARD_HEADERS} <gmock/gmock.h> ${RINGFORT_PROTOBUF_HEADERS})

@@ -15,6 +15,10 @@ function(ringfort_compile_options target)
     target_compile_options(${target} PRIVATE -Werror)
   endif()
   ringfort_sanitize(${target})
+  get_target_property(type ${target} TYPE)
+  if(type STREQUAL "STATIC_LIBRARY")
+    set_property(GLOBAL APPEND PROPERTY RINGFORT_LIBRARIES ${target})  # For RingfortHeaders.cmake.
+  endif()
 endfunction()
 
 function(ringfort_sanitize target)
@@ -67,17 +71,22 @@ function(ringfort_program name)
   ringfort_compile_options(${name})
 endfunction()
 
-# ringfort_share_headers(PROGRAMS ... HEADERS ...): the headers are compiled once, with the options of the first program;
+# What nearly every file needs, and what those need that know a message.
+set(RINGFORT_STANDARD_HEADERS <algorithm> <atomic> <charconv> <chrono> <condition_variable> <deque> <filesystem> <fstream>
+  <functional> <future> <map> <memory> <optional> <random> <set> <span> <sstream> <thread> <unordered_map> <variant>)
+set(RINGFORT_PROTOBUF_HEADERS <ringfort/client.pb.h> <ringfort/disk.pb.h> <ringfort/meta.pb.h> <ringfort/peer.pb.h>)
+
+# ringfort_share_headers(TARGETS ... HEADERS ...): the headers are compiled once, with the options of the first target;
 # the others have those, too (decision 0023).
 function(ringfort_share_headers)
-  cmake_parse_arguments(ARG "" "" "PROGRAMS;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "TARGETS;HEADERS" ${ARGN})
   if(NOT CMAKE_UNITY_BUILD)
     return()
   endif()
-  list(POP_FRONT ARG_PROGRAMS first)
+  list(POP_FRONT ARG_TARGETS first)
   target_precompile_headers(${first} PRIVATE ${ARG_HEADERS})
-  foreach(program IN LISTS ARG_PROGRAMS)
-    target_precompile_headers(${program} REUSE_FROM ${first})
+  foreach(target IN LISTS ARG_TARGETS)
+    target_precompile_headers(${target} REUSE_FROM ${first})
   endforeach()
 endfunction()
 
@@ -85,7 +94,7 @@ endfunction()
 # once. There are more than a hundred of them to link.
 function(ringfort_build_quickly target)
   if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-    target_compile_options(${target} PRIVATE -Og)
+    target_compile_options(${target} PRIVATE -Og $<$<NOT:$<BOOL:${RINGFORT_SANITIZE}>>:-g0>)
   endif()
   if(GOLD_PROGRAM)
     target_link_options(${target} PRIVATE -fuse-ld=gold)

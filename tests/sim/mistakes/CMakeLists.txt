@@ -55,9 +55,6 @@ foreach(patch IN LISTS patches)
   # There are many of them.
   ringfort_build_quickly(ringfort-sim-${name})
   target_link_options(ringfort-sim-${name} PRIVATE -Wl,--strip-debug)
-  if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-    target_compile_options(ringfort-sim-${name} PRIVATE -g0)
-  endif()
   list(APPEND simulators ringfort-sim-${name})
   add_test(NAME sim_mistake_${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/hunt.py
@@ -65,7 +62,7 @@ foreach(patch IN LISTS patches)
   set_tests_properties(sim_mistake_${name} PROPERTIES LABELS "sim;mistakes" TIMEOUT 300)
   ringfort_schedule(COMPUTES sim_mistake_${name})
 endforeach()
-ringfort_share_headers(PROGRAMS ${simulators} HEADERS ${PROJECT_SOURCE_DIR}/src/replica/replica.h)
+ringfort_share_headers(TARGETS ${simulators} HEADERS ${RINGFORT_STANDARD_HEADERS} ${PROJECT_SOURCE_DIR}/src/node/node.h)
 
 # In a unity build too, what is planted needs an original that is a member of its own.
 list(REMOVE_DUPLICATES originals)

@@ -256,13 +256,14 @@ TEST(Sessions, TheOrderFollowsFromTheTableAlone) {
     steady.Commit();
     if (!random.OneIn(50)) continue;
     moody.Commit();
+    const bool reloads = random.OneIn(2);
     Sessions loaded;
     for (std::uint64_t i = 1; i < next; ++i) {
       const Session* session = moody.Find(SessionId(i));
       ASSERT_EQ(session == nullptr, steady.Find(SessionId(i)) == nullptr) << i << " at " << at;
-      if (session != nullptr) loaded.Load(SessionId(i), *session);
+      if (reloads && session != nullptr) loaded.Load(SessionId(i), *session);
     }
-    if (random.OneIn(2)) moody = std::move(loaded);
+    if (reloads) moody = std::move(loaded);
   }
   EXPECT_EQ(steady.size(), kSessionsMax);
 }
