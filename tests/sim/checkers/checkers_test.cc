@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/checkers/acknowledgements.h"
 #include "tests/sim/checkers/commit_rule.h"
 #include "tests/sim/checkers/election_safety.h"
 #include "tests/sim/checkers/heartbeat_reports.h"
@@ -186,6 +187,30 @@ TEST_F(CheckersTest, WordsThatAreNotOnTheDisk) {
   message.mutable_vote_reply()->set_granted(true);
   stored_.OnMessage(kA, message);
   EXPECT_THAT(said_, ElementsAre(HasSubstr("acknowledges index 2"), HasSubstr("grants a vote")));
+}
+
+TEST_F(CheckersTest, AnAcknowledgementOfWhatWasNotSent) {
+  Acknowledgements acknowledgements(complain_);
+  proto::RaftMessage message;
+  message.set_shard(kShard.value());
+  message.set_term(2);
+  message.set_to(2);
+  message.mutable_append_request()->set_previous_index(5);
+  message.mutable_append_request()->add_entries();
+  acknowledgements.OnMessage(kA, message);
+  const auto acknowledge = [&](NodeId node, std::uint64_t match, std::uint64_t commit) {
+    message.set_from(node.value());
+    message.mutable_append_reply()->set_accepted(true);
+    message.mutable_append_reply()->set_match(match);
+    message.mutable_append_reply()->set_commit(commit);
+    acknowledgements.OnMessage(node, message);
+  };
+  acknowledge(kB, 6, 0);
+  acknowledge(kC, 9, 9);  // Of a snapshot.
+  EXPECT_THAT(said_, IsEmpty());
+  acknowledge(kB, 7, 6);
+  acknowledge(kC, 6, 0);
+  EXPECT_THAT(said_, ElementsAre(HasSubstr("acknowledges index 7"), HasSubstr("node 3")));
 }
 
 /// Dials 1 and 2 of one process to another.

@@ -9,6 +9,7 @@ namespace ringfort::sim {
 Watch::Watch(const Complain& complain, const LogOf& log_of)
     : elections_(complain),
       said_(complain, log_of),
+      acknowledgements_(complain),
       reports_(complain, log_of),
       logs_(complain, log_of),
       commits_(complain, log_of, &elections_),
@@ -35,6 +36,7 @@ void Watch::OnMessage(NodeId from, const env::PeerIdentity& to, std::string_view
     const ShardId shard(sent.shard());
     const Term term(sent.term());
     said_.OnMessage(from, sent);
+    acknowledgements_.OnMessage(from, sent);
     if (sent.has_append_request()) {
       elections_.OnLeads(from, shard, term);
       for (const proto::LogEntry& entry : sent.append_request().entries()) {

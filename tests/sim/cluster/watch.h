@@ -8,6 +8,7 @@
 #include "env/transport.h"
 #include "storage/log_store.h"
 #include "storage/shard_store.h"
+#include "tests/sim/checkers/acknowledgements.h"
 #include "tests/sim/checkers/commit_rule.h"
 #include "tests/sim/checkers/complain.h"
 #include "tests/sim/checkers/election_safety.h"
@@ -43,6 +44,7 @@ class Watch {
  private:
   ElectionSafety elections_;
   SaidIsStored said_;
+  Acknowledgements acknowledgements_;
   HeartbeatReports reports_;
   LogMatching logs_;
   CommitRule commits_;

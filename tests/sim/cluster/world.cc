@@ -162,7 +162,7 @@ World::~World() {
 }
 
 void World::Complain(std::string_view checker, const std::string& what) {
-  if (options_.hostile && checker == kHonesty) return;
+  if (options_.hostile && (checker == kHonesty || checker == Acknowledgements::kName)) return;
   const std::string line = std::string(checker) + ": " + what;
   events_.trace.Say(events_.now(), 0, [&] { return "WRONG: " + line; });
   if (outcome_.wrong.size() < kComplaintsMax) outcome_.wrong.push_back(line);
