@@ -20,8 +20,9 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
     integration_test(${test} SCHEDULE WAITS)
     ringfort_schedule(COMPUTES integration_${test})  # Their nodes do.
   endforeach()
-  foreach(test cut_links deadlines faulty_disk http_pages load load_figures malformed memory names polite_stop process
-               session_flood)
+  integration_test(http_pages SCHEDULE WAITS TIMED_CASES ShowTheClusterAlsoWhileNodesAreDown CountWhatClientsDo)
+  integration_test(memory SCHEDULE WAITS TIMED_CASES FarMoreWritesThanItCanTake)
+  foreach(test cut_links deadlines faulty_disk load load_figures malformed names polite_stop process session_flood)
     integration_test(${test} SCHEDULE TIMED)
   endforeach()
   target_link_libraries(integration_verify PRIVATE ringfort_ctl ringfort_rocks)

@@ -6,9 +6,9 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdint>
 #include <map>
 #include <ostream>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -65,34 +65,70 @@ struct Counts {
   std::map<std::string, std::pair<std::int64_t, std::int64_t>> zone_range;
 };
 
+/// The zones of a case, by number. The checks look at millions of replicas: maps are too slow.
+struct ZoneNumbers {
+  static constexpr std::size_t kNone = SIZE_MAX;
+
+  explicit ZoneNumbers(const Case& c) {
+    for (const NodeInfo& node : c.nodes) {
+      const auto zone =
+          static_cast<std::size_t>(std::ranges::find(names, node.zone) - names.begin());
+      if (zone == names.size()) names.push_back(node.zone);
+      sizes.resize(names.size());
+      ++sizes[zone];
+      by_id.resize(std::max<std::size_t>(by_id.size(), node.id.value() + 1), kNone);
+      by_id[node.id.value()] = zone;
+    }
+  }
+
+  [[nodiscard]] std::size_t Of(NodeId node) const {
+    return node.value() < by_id.size() ? by_id[node.value()] : kNone;
+  }
+  /// How many of the replicas are in the zone.
+  [[nodiscard]] std::int64_t Held(std::size_t zone, const std::vector<NodeId>& replicas) const {
+    std::int64_t held = 0;
+    for (const NodeId node : replicas) held += Of(node) == zone ? 1 : 0;
+    return held;
+  }
+
+  std::vector<std::string> names;
+  std::vector<std::int64_t> sizes;
+  std::vector<std::size_t> by_id;
+};
+
+/// All nodes of the placement are nodes of the case.
 inline Counts Count(const Case& c, const Placement& placement) {
-  Counts counts;
-  std::map<NodeId, std::string> zone_of;
-  std::map<std::string, std::size_t> shards_in;  // By zone: that have a replica there.
-  for (const NodeInfo& node : c.nodes) {
-    counts.replicas[node.id] = 0;
-    counts.primaries[node.id] = 0;
-    zone_of[node.id] = node.zone;
-    counts.zone_replicas[node.zone] = 0;
-    counts.zone_range[node.zone] = {kReplicasMax, 0};
-  }
+  struct OfZone {
+    std::int64_t replicas = 0;
+    std::int64_t fewest = kReplicasMax;
+    std::int64_t most = 0;
+    std::size_t shards = 0;  // That have a replica there.
+    const void* last_shard = nullptr;
+  };
+  const ZoneNumbers zones(c);
+  std::vector<OfZone> of_zone(zones.names.size());
+  std::vector<std::int64_t> held(zones.by_id.size());
+  std::vector<std::int64_t> led(zones.by_id.size());
   for (const auto& replicas : placement) {
-    ++counts.primaries[replicas.front()];
-    std::map<std::string, std::int64_t> in_zone;
+    ++led.at(replicas.front().value());
     for (const NodeId node : replicas) {
-      ++counts.replicas[node];
-      ++in_zone[zone_of[node]];
-    }
-    for (const auto& [zone, count] : in_zone) {
-      ++shards_in[zone];
-      counts.zone_replicas[zone] += count;
-      auto& [fewest, most] = counts.zone_range[zone];
-      fewest = std::min(fewest, count);
-      most = std::max(most, count);
+      ++held.at(node.value());
+      OfZone& zone = of_zone.at(zones.Of(node));
+      if (std::exchange(zone.last_shard, &replicas) == &replicas) continue;
+      const std::int64_t count = zones.Held(zones.Of(node), replicas);
+      ++zone.shards;
+      zone.replicas += count;
+      zone.fewest = std::min(zone.fewest, count);
+      zone.most = std::max(zone.most, count);
     }
   }
-  for (auto& [zone, range] : counts.zone_range) {
-    if (shards_in[zone] < placement.size()) range.first = 0;
+  Counts counts;
+  for (const NodeInfo& node : c.nodes) {
+    counts.replicas[node.id] = held[node.id.value()];
+    counts.primaries[node.id] = led[node.id.value()];
+    const OfZone& zone = of_zone[zones.Of(node.id)];
+    counts.zone_replicas[node.zone] = zone.replicas;
+    counts.zone_range[node.zone] = {zone.shards < placement.size() ? 0 : zone.fewest, zone.most};
   }
   return counts;
 }
@@ -106,31 +142,21 @@ inline std::uint64_t SumOfWeights(const Case& c) {
 // R distinct known nodes a shard (all nodes where they are fewer), and no zone holds two more of it
 // than another that has a node left.
 inline void CheckZones(const Case& c, const Placement& placement) {
-  std::map<NodeId, std::string> zone_of;
-  std::map<std::string, std::size_t> zone_size;
-  for (const NodeInfo& node : c.nodes) {
-    zone_of[node.id] = node.zone;
-    ++zone_size[node.zone];
-  }
+  const ZoneNumbers zones(c);
   const std::size_t wanted = std::min<std::size_t>(c.replicas, c.nodes.size());
   ASSERT_EQ(placement.size(), c.shards);
   for (const auto& replicas : placement) {
     ASSERT_EQ(replicas.size(), wanted);
-    ASSERT_EQ(std::set(replicas.begin(), replicas.end()).size(), wanted);
-    std::map<std::string, std::size_t> count;
+    std::int64_t most = 0;
     for (const NodeId node : replicas) {
-      ASSERT_TRUE(zone_of.contains(node));
-      ++count[zone_of[node]];
+      ASSERT_TRUE(std::count(replicas.begin(), replicas.end(), node) == 1) << node << " twice";
+      ASSERT_TRUE(zones.Of(node) != ZoneNumbers::kNone) << node << " is not known";
+      most = std::max(most, zones.Held(zones.Of(node), replicas));
     }
-    // A zone that holds none has a node left, so there is at most one replica in each of them.
-    std::size_t most = 0;
-    for (const auto& [zone, held] : count) most = std::max(most, held);
-    if (count.size() < zone_size.size()) {
-      ASSERT_EQ(most, 1u);
-    }
-    for (const auto& [zone, held] : count) {
-      ASSERT_TRUE(held + 1 >= most || held == zone_size[zone])
-          << zone << " holds " << held << ", another " << most;
+    for (std::size_t zone = 0; most > 1 && zone < zones.names.size(); ++zone) {
+      const std::int64_t held = zones.Held(zone, replicas);
+      ASSERT_TRUE(held + 1 >= most || held == zones.sizes[zone])
+          << zones.names[zone] << " holds " << held << ", another " << most;
     }
   }
 }
