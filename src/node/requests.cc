@@ -46,7 +46,7 @@ replica::Request ForShard(Incoming&& incoming, MonotonicTime arrived) {
           .requester = std::move(incoming.requester),
           .address = incoming.address,
           .owner = owner,
-          .arrived = incoming.arrived,
+          .arrived = incoming.arrived == kNever ? arrived : incoming.arrived,
           .trace = std::move(incoming.trace)};
 }
 

@@ -220,10 +220,11 @@ void Replica::OnAppliedEntries(const std::vector<AppliedEntry>& applied) {
     if (leads_) host_->Wake(this);  // Writes may wait for this.
   }
   for (const AppliedEntry& entry : applied) {
-    if (const std::optional<PendingWrite> write = writes_.TakeApplied(entry.index, now)) {
+    if (const auto write = writes_.TakeApplied(entry.index, entry.work_bytes, now)) {
       write->reply(WriteResponse(entry, *write));
     }
   }
+  if (writes_.has_unproposed()) host_->Wake(this);  // They were held.
   const LogIndex last = applied.back().index;
   auto cursor = machine_->TakeCursor();
   // A replica that was just made does not know who the members were at so early an index.

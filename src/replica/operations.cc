@@ -17,6 +17,10 @@ namespace {
 /// What conditions and increments may read before the rest is left to the pool.
 constexpr std::size_t kReadOnLoopMax = std::size_t{1} << 20;
 
+Status TooMuchForALoop() {
+  return {Code::kUnavailable, "the values are too large to be read on a loop"};
+}
+
 }  // namespace
 
 Result<Outcome> StateMachine::Decide(LogIndex index, const wire::Write& write, Batch* batch) {
@@ -227,9 +231,10 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
                                                             Batch* batch) const {
   batch->Index();
   if (batch->IsInDeletedRange(raw_key)) return std::optional<std::string>();
-  if (batch->depth == storage::ReadDepth::kMemory && batch->read_bytes > kReadOnLoopMax) {
-    return Status(Code::kUnavailable, "the values are too large to be read on a loop");
-  }
+  const auto is_too_much = [batch] {
+    return batch->depth == storage::ReadDepth::kMemory && batch->read_bytes > kReadOnLoopMax;
+  };
+  if (is_too_much()) return TooMuchForALoop();
   if (const auto own = batch->last_of.find(raw_key); own != batch->last_of.end()) {
     const storage::Mutation& mutation = batch->mutations[own->second];
     if (mutation.kind == storage::Mutation::Kind::kDelete) return std::optional<std::string>();
@@ -244,10 +249,15 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
       known != batch->known.end() && HasExpired(known->second.expires_at)) {
     return std::optional<std::string>();
   }
-  auto stored = data_->Get(raw_key, batch->depth);
-  if (!stored.ok() || !stored->has_value()) return stored;
-  batch->read_bytes += (*stored)->size();
-  if (const auto value = storage::DecodeValue(**stored);
+  std::optional<std::string> stored;
+  const Result<bool> found = data_->Read(raw_key, batch->depth, [&](std::string_view value) {
+    batch->read_bytes += value.size();
+    if (!is_too_much()) stored = value;
+  });
+  if (!found.ok()) return found.status();
+  if (!*found) return stored;
+  if (!stored) return TooMuchForALoop();
+  if (const auto value = storage::DecodeValue(*stored);
       value.ok() && HasExpired(value->expires_at)) {
     batch->known.emplace(raw_key, Batch::Known{value->version, value->expires_at});
   }

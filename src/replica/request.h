@@ -49,6 +49,8 @@ struct Request {
   std::shared_ptr<RequestTrace> trace = nullptr;
   /// Of a write: what it counts for until it is answered. Set by the replica.
   std::size_t bytes = 0;
+  /// Likewise: how many of its operations read a value (ApplyWindow).
+  std::uint32_t reads = 0;
 
   /// Nobody waits for the answer any more [node.deadline]. Thread-safe.
   [[nodiscard]] bool IsOver(MonotonicTime now) const {

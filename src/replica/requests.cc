@@ -5,6 +5,13 @@
 #include "wire/status_codec.h"
 
 namespace ringfort::replica {
+namespace {
+
+/// Below the 300 ms after which a client tries again. In a longer queue each write would be
+/// applied just when nobody waits for its answer any more (decision 0050).
+constexpr Duration kHoldMax = std::chrono::milliseconds(200);
+
+}  // namespace
 
 void Replica::Submit(Request request) {
   if (stopped_) return request.reply(NotPrimary(Effect::kNotApplied));
@@ -33,6 +40,7 @@ void Replica::FailPending() {
 void Replica::Stop() {
   stopped_ = true;
   FailPending();
+  writes_.RefuseHeld([this](const Request&) { return NotPrimary(Effect::kNotApplied); });
   for (const Request& write : writes_.TakeUnproposed()) {
     writes_.Refuse(write, NotPrimary(Effect::kNotApplied));
   }
@@ -46,6 +54,15 @@ void Replica::Stop() {
 
 void Replica::ExpireRequests(MonotonicTime now) {
   writes_.Expire(now);
+  if (writes_.has_held()) {
+    // Those before them may never be applied: the data are damaged, or the disks full.
+    writes_.RefuseHeld([&, room = Room()](const Request& write) {
+      std::optional<proto::Response> refusal = Refusal(write, room, now);
+      if (refusal || write.arrived == kNever || now - write.arrived < kHoldMax) return refusal;
+      return std::optional(
+          OverloadedResponse("too many writes that read values wait for this shard (slow down)"));
+    });
+  }
   for (const Request& read : reads_.TakeExpired(now)) {
     read.reply(TooLateResponse(Effect::kNotApplied));
   }

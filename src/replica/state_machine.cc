@@ -129,6 +129,7 @@ Result<std::vector<AppliedEntry>> StateMachine::Apply(std::span<const raft::Entr
   outcomes.reserve(entries.size());
   batch.mutations.reserve(entries.size());
   for (const raft::Entry& entry : entries) {
+    const std::size_t work_before = batch.read_bytes + batch.touched_bytes;
     auto outcome = ApplyEntry(entry, &batch);
     if (!outcome.ok()) {
       sessions_.Discard();
@@ -137,7 +138,8 @@ Result<std::vector<AppliedEntry>> StateMachine::Apply(std::span<const raft::Entr
       }
       return outcome.status();
     }
-    outcomes.push_back({entry.index, *outcome, std::exchange(batch.previous, {})});
+    outcomes.push_back({entry.index, *outcome, std::exchange(batch.previous, {}),
+                        batch.read_bytes + batch.touched_bytes - work_before});
     if (batch.verifies || batch.touched_bytes >= limits::kBatchMax) break;
     if (batch.deleted_ranges >= kRangesMax || batch.read_bytes >= limits::kBatchMax) break;
   }

@@ -29,6 +29,8 @@ struct AppliedEntry {
   Outcome outcome;
   /// What each operation of a write found, where it asked for that and was applied just now.
   std::vector<proto::Entry> previous = {};
+  /// Of values that it read, and wrote again or returned. Differs between replicas.
+  std::size_t work_bytes = 0;
 };
 
 /// Whether what lies under the raw key is part of the replicated state, and so the same on every

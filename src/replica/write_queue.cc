@@ -22,8 +22,22 @@ bool WriteQueue::Add(Request write) {
     return false;
   }
   write.bytes = *bytes;
-  unproposed_.push_back(std::move(write));
+  // Changes of the cluster map are small, and keep their order.
+  write.reads = write.makes_room ? 0 : ApplyWindow::ReadsOf(write.body.write());
+  if (write.reads == 0) {
+    unproposed_.push_back(std::move(write));
+  } else {
+    held_.push_back(std::move(write));
+    Release();
+  }
   return true;
+}
+
+void WriteQueue::Release() {
+  while (!held_.empty() && window_.is_open()) {
+    window_.Enter(held_.front().reads);
+    unproposed_.push_back(held_.pop_front());
+  }
 }
 
 std::vector<Request> WriteQueue::TakeUnproposed() {
@@ -32,7 +46,25 @@ std::vector<Request> WriteQueue::TakeUnproposed() {
 
 void WriteQueue::Refuse(const Request& write, proto::Response why) {
   bytes_ -= write.bytes;
+  window_.Leave(write.reads);
+  Release();
   write.reply(std::move(why));
+}
+
+void WriteQueue::RefuseHeld(
+    const std::function<std::optional<proto::Response>(const Request&)>& why) {
+  if (std::ranges::none_of(held_, [&](const Request& write) { return why(write).has_value(); }))
+    return;
+  std::vector<std::pair<Reply, proto::Response>> refused;
+  for (Request& write : std::exchange(held_, {})) {
+    if (std::optional<proto::Response> refusal = why(write)) {
+      bytes_ -= write.bytes;
+      refused.emplace_back(std::move(write.reply), *std::move(refusal));
+    } else {
+      held_.push_back(std::move(write));
+    }
+  }
+  for (auto& [reply, refusal] : refused) reply(std::move(refusal));
 }
 
 void WriteQueue::OnProposed(PendingWrite write) {
@@ -54,10 +86,16 @@ void WriteQueue::OnReplicated(NodeId follower, LogIndex match, MonotonicTime now
   }
 }
 
-std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, MonotonicTime now) {
+std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, std::size_t work_bytes,
+                                                    MonotonicTime now) {
   if (proposed_.empty() || proposed_.front().index != index) return std::nullopt;
   std::optional<PendingWrite> write(proposed_.pop_front());
   bytes_ -= write->bytes;
+  if (write->reads > 0) {
+    window_.Leave(write->reads);
+    window_.Resize(write->reads, work_bytes, /*is_wanted=*/has_held());
+    Release();
+  }
   if (write->trace != nullptr) --traced_;
   if (!write->reply) return std::nullopt;
   write->times.committed = committed_at_;
@@ -85,9 +123,11 @@ void WriteQueue::FailProposed(const proto::Response& why) {
   logged_.clear();
   for (const PendingWrite& write : proposed_) {
     bytes_ -= write.bytes;
+    window_.Leave(write.reads);
     if (write.reply) write.reply(why);
   }
   proposed_.clear();
+  Release();
 }
 
 void WriteQueue::NoteEnd(PendingWrite* write, MonotonicTime now) {

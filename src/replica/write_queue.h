@@ -2,12 +2,15 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/fifo.h"
 #include "base/ids.h"
+#include "replica/apply_window.h"
 #include "replica/host.h"
 #include "replica/request.h"
 
@@ -22,6 +25,8 @@ struct PendingWrite {
   proto::Request::BodyCase kind = proto::Request::BODY_NOT_SET;
   /// The id that was drawn for the session that it opens; 0: the entry's index.
   SessionId session = {};
+  /// Request::reads.
+  std::uint32_t reads = 0;
   /// How many operations it has; and the condition of each, where one has any.
   int operations = 0;
   std::vector<proto::Condition> conditions = {};
@@ -32,7 +37,9 @@ struct PendingWrite {
 };
 
 /// A write waits for a turn, is proposed, and leaves when its entry is applied. All the while it
-/// counts against one bound of bytes. Lives on the replica's loop. A reply may add the next write.
+/// counts against one bound of bytes. One that reads values is held before that until the
+/// ApplyWindow has room; the others pass it. Lives on the replica's loop. A reply may add the next
+/// write.
 class WriteQueue {
  public:
   /// `keeper` hears how long writes took, and outlives this.
@@ -44,10 +51,13 @@ class WriteQueue {
   /// For a write of that size that waits for no turn, and comes by OnProposed: its
   /// PendingWrite::bytes. None: too many bytes wait.
   [[nodiscard]] std::optional<std::size_t> TakeRoom(std::size_t size_bytes);
-  /// Those that wait for a turn. Each is to come back by PutBack, Refuse or OnProposed.
+  /// Those that wait for a turn. Each is to come back by PutBack, Refuse or OnProposed. Where
+  /// one is refused, applied or failed, held ones may wait for a turn next.
   [[nodiscard]] std::vector<Request> TakeUnproposed();
   void PutBack(Request write) { unproposed_.push_back(std::move(write)); }
   void Refuse(const Request& write, proto::Response why);
+  /// Those of the held writes for which there is a reason.
+  void RefuseHeld(const std::function<std::optional<proto::Response>(const Request&)>& why);
   /// In the order of the log.
   void OnProposed(PendingWrite write);
 
@@ -58,28 +68,36 @@ class WriteQueue {
   /// What is applied next was found committed now.
   void OnCommitted(MonotonicTime now) { committed_at_ = now; }
   /// The write of that entry, to be answered. None: nobody waits for it here.
-  [[nodiscard]] std::optional<PendingWrite> TakeApplied(LogIndex index, MonotonicTime now);
+  /// `work_bytes`: see AppliedEntry.
+  [[nodiscard]] std::optional<PendingWrite> TakeApplied(LogIndex index, std::size_t work_bytes,
+                                                        MonotonicTime now);
 
-  /// Answers writes whose deadline has passed [node.deadline].
+  /// Answers writes whose deadline has passed [node.deadline], but for held ones.
   void Expire(MonotonicTime now);
   void FailProposed(const proto::Response& why);
 
+  [[nodiscard]] bool has_held() const { return !held_.empty(); }
   [[nodiscard]] bool has_unproposed() const { return !unproposed_.empty(); }
   [[nodiscard]] bool has_proposed() const { return !proposed_.empty(); }
   [[nodiscard]] bool has_traced() const { return traced_ > 0; }
   [[nodiscard]] bool empty() const { return unproposed_.empty() && proposed_.empty(); }
 
  private:
+  /// Lets held writes wait for a turn, as far as the window has room.
+  void Release();
   /// It is about to be answered, or will not be in time.
   void NoteEnd(PendingWrite* write, MonotonicTime now);
 
   const ShardId shard_;
   const std::size_t bytes_max_;
   Keeper* const keeper_;
+  ApplyWindow window_;
+  /// Only while the window is full, which it is of writes in the two below.
+  Fifo<Request> held_;
   std::vector<Request> unproposed_;
   /// By index. One that was answered at its deadline stays until its entry is applied.
   Fifo<PendingWrite> proposed_;
-  /// Of both.
+  /// Of all three.
   std::size_t bytes_ = 0;
   /// How many of proposed_ have a trace.
   std::size_t traced_ = 0;

@@ -228,6 +228,7 @@ void Replica::ProposeWrites(MonotonicTime now) {
     }
     PendingWrite write;
     write.bytes = request.bytes;
+    write.reads = request.reads;
     write.deadline = request.deadline;
     write.kind = request.body.body_case();
     write.times.arrived = request.arrived;

@@ -145,7 +145,8 @@ std::vector<BenchCommand> Commands() {
                    "put three entries, delete their range. hot-key: increment the one counter of "
                    "all. hot-shard: put under the one shard key of all. counters: increment 16 "
                    "under it, in a batch. beside-large: one caller puts 8 MiB there, the others "
-                   "get a key that is absent. The keys begin with pattern/.",
+                   "get a key that is absent. touches: give the one value of all, of 1 MiB, a new "
+                   "time to live. The keys begin with pattern/.",
         .flags = {{.name = "name",
                    .kind = FlagKind::kChoice,
                    .default_value = "queue",

@@ -92,24 +92,40 @@ void Carts(const Round& round) {
                            {}, round.Then(clear));
 }
 
+Status UnlessAbsent(const Status& status) {
+  return status.code() == Code::kNotFound ? Status::Ok() : status;
+}
+
 void BesideLarge(const Round& round) {
   static const std::string large(limits::kValueMax, 'v');
   if (round.caller == 0) return round.client->AsyncPut(round.shared_key, large, {}, round.End());
   round.client->AsyncGet({round.shared_key, "absent"}, {}, [done = round.done](const auto& got) {
-    done(got.status().code() == Code::kNotFound ? Status::Ok() : got.status());
+    done(UnlessAbsent(got.status()));
   });
+}
+
+void Touches(const Round& round) {
+  static const std::string large(std::size_t{1} << 20, 'v');
+  const auto put_if_absent = [round](const Result<Version>& touched) {
+    if (touched.status().code() != Code::kNotFound || round.caller != 0) {
+      return round.done(UnlessAbsent(touched.status()));
+    }
+    round.client->AsyncPut(round.shared_key, large, {}, round.End());
+  };
+  round.client->AsyncTouch(round.shared_key, std::chrono::hours(1), {}, put_if_absent);
 }
 
 struct Pattern {
   std::string_view name;
   void (*begin)(const Round&);
 };
-constexpr std::array<Pattern, 6> kPatterns{{{"queue", Queue},
+constexpr std::array<Pattern, 7> kPatterns{{{"queue", Queue},
                                             {"carts", Carts},
                                             {"hot-key", HotKey},
                                             {"hot-shard", HotShard},
                                             {"counters", Counters},
-                                            {"beside-large", BesideLarge}}};
+                                            {"beside-large", BesideLarge},
+                                            {"touches", Touches}}};
 
 struct PatternFigures {
   Histogram latencies;

@@ -127,7 +127,8 @@ TEST_F(EntriesThatEnd, AreNotAllTouchedAtOnceWhereTheyAreLarge) {
 
 // The run: a touch of 7 MiB, and 4,096 conditions on that key, copy 28 GiB on a loop.
 TEST_F(EntriesThatEnd, OneThatWasJustTouchedIsNotCopiedAgainAndAgainOnALoop) {
-  const auto behind_a_touch = [this](const std::vector<proto::Operation>& operations) {
+  const auto behind_a_touch = [this](const std::vector<proto::Operation>& operations,
+                                     bool may_wait) {
     Do(kSecondUs, Put("a", std::string(std::size_t{7} << 20, 'v')));
     std::vector<raft::Entry> entries;
     for (const auto& write : {{Touch("a", 9)}, operations}) {
@@ -135,12 +136,14 @@ TEST_F(EntriesThatEnd, OneThatWasJustTouchedIsNotCopiedAgainAndAgainOnALoop) {
           EntryOf(machine_.next() + entries.size(), At(kSecondUs, Write({7, ++sequence_}, write))));
     }
     const std::clock_t began = std::clock();
-    const Code code = machine_.machine().Apply(entries, /*may_wait=*/false).status().code();
+    const Code code = machine_.machine().Apply(entries, may_wait).status().code();
     EXPECT_LT(std::clock() - began, CLOCKS_PER_SEC) << "of processor time";
     return code;
   };
-  EXPECT_EQ(behind_a_touch({4096, Check("a", proto::Condition::IF_PRESENT)}), Code::kOk);
-  EXPECT_EQ(behind_a_touch({Increment("a", 1)}), Code::kOverloaded) << "that one needs the value";
+  const std::vector checks(4096, Check("a", proto::Condition::IF_PRESENT));
+  EXPECT_EQ(behind_a_touch(checks, /*may_wait=*/false), Code::kOverloaded) << "not even once";
+  EXPECT_EQ(behind_a_touch({Increment("a", 1)}, /*may_wait=*/false), Code::kOverloaded);
+  EXPECT_EQ(behind_a_touch(checks, /*may_wait=*/true), Code::kOk);
 }
 
 /// A primary on node 1 of three.

@@ -159,12 +159,16 @@ void LoneReplica::DamageData() {
 std::shared_ptr<Answer> LoneReplica::Ask(proto::Request request, Duration timeout, bool makes_room,
                                          std::shared_ptr<const env::Requester> requester) {
   auto answer = std::make_shared<Answer>();
-  replica_->Submit({std::move(request),
-                    [answer](proto::Response response) {
-                      ++answer->calls;
-                      answer->response = std::move(response);
-                    },
-                    now_ + timeout, std::move(requester), makes_room});
+  replica_->Submit({.body = std::move(request),
+                    .reply =
+                        [answer](proto::Response response) {
+                          ++answer->calls;
+                          answer->response = std::move(response);
+                        },
+                    .deadline = now_ + timeout,
+                    .requester = std::move(requester),
+                    .makes_room = makes_room,
+                    .arrived = now_});
   return answer;
 }
 
