@@ -1,4 +1,4 @@
-"""What scripts/build shows on a terminal, with a cmake that only says what Ninja would.
+"""What scripts/build shows on a terminal, with a cmake that only says what Ninja would. And the presets that CI does not build.
 
 usage: build_test.py ROOT
 """
@@ -30,6 +30,13 @@ class BuildTest(unittest.TestCase):
                                   stderr=subprocess.PIPE, text=True, timeout=60, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn(b"#...............] building: 1 of 2 steps", os.read(screen, 4096))
+
+    def testOtherPresetsCanBeConfigured(self):
+        for preset in ("dev", "asan", "tsan"):
+            with self.subTest(preset=preset), tempfile.TemporaryDirectory() as folder:
+                done = subprocess.run(["cmake", "--preset", preset, "-B", folder], cwd=BUILD.parents[1], capture_output=True,
+                                      text=True, timeout=90, check=False)
+                self.assertEqual(done.returncode, 0, done.stderr)
 
 
 if __name__ == "__main__":
