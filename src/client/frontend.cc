@@ -95,7 +95,7 @@ void Frontend::HandOver(std::span<std::unique_ptr<Call>> calls) {
       std::move(calls.begin(), calls.end(), std::back_inserter(handed_over_));
     }
   }
-  if (wake) loop_.Post([this] { StartHandedOver(); });
+  if (wake) loop_.Defer([this] { StartHandedOver(); });
   if (refusal.ok()) return;
   for (std::unique_ptr<Call>& call : calls) call->done(refusal);
 }

@@ -31,6 +31,9 @@ class Executor {
 /// An event loop: one thread for life, which must never block.
 class Loop : public Executor {
  public:
+  /// As Post; but on this loop's thread the task runs at the end of the turn: after what has
+  /// arrived, and before what was sent leaves. Tasks that are posted may overtake it, and it them.
+  virtual void Defer(Task task) { Post(std::move(task)); }
   /// As Post, for a task that gains from what is about to arrive. Where other threads wait for this
   /// processor they run first, for about 2 ms at most; else nothing is waited for. Later
   /// tasks may overtake it. On this loop's thread.

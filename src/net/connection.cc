@@ -5,6 +5,8 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <tuple>
 #include <utility>
 
@@ -158,14 +160,14 @@ asio::awaitable<void> Connection::ReadLoop() {
     ErrorCode error;
     std::size_t bytes = io_->tls == nullptr ? 0 : Decrypt(room, &error);
     while (bytes == 0 && !error) {
-      const auto buffer = asio::buffer(room.data(), std::min(room.size(), kPieceBytes));
-      std::tie(error, bytes) = co_await io_->socket.async_read_some(buffer, kAwait);
-      if (bytes == kPieceBytes) YieldProcessor();
-      if (error || io_->tls == nullptr) break;
-      io_->tls->Receive(room.first(bytes));
-      // The room may be far less than a record. An end is met again by the next read.
-      if (bytes == room.size()) static_cast<void>(TakeEncrypted());
-      bytes = Decrypt(room, &error);
+      // Not async_read_some, which begins with a receive that mostly finds nothing.
+      std::tie(error) = co_await io_->socket.async_wait(Tcp::socket::wait_read, kAwait);
+      if (error) break;
+      if (io_->tls == nullptr) {
+        bytes = Receive(room.first(std::min(room.size(), kPieceBytes)), &error);
+      } else if (error = TakeEncrypted(); !error) {
+        bytes = Decrypt(room, &error);
+      }
     }
     if (error) {
       if (closed()) {
@@ -191,6 +193,16 @@ asio::awaitable<void> Connection::ReadLoop() {
       WatchStuck();
     }
   }
+}
+
+std::size_t Connection::Receive(std::span<char> room, ErrorCode* error) {
+  const ssize_t size = ::recv(io_->socket.native_handle(), room.data(), room.size(), MSG_DONTWAIT);
+  if (size == 0) *error = asio::error::eof;
+  if (size < 0 && errno != EAGAIN && errno != EINTR) {
+    *error = {errno, boost::system::system_category()};
+  }
+  if (size == kPieceBytes) YieldProcessor();
+  return static_cast<std::size_t>(std::max<ssize_t>(size, 0));
 }
 
 bool Connection::Deliver() {

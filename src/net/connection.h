@@ -65,9 +65,8 @@ inline bool FailsAtHandshake(const CloseReason& reason) {
 /// Belongs to one loop; begins there by Adopt() or Dial() and calls its handler there. Send(),
 /// Close() and SayGoodbye() are thread-safe, the rest is for the loop.
 ///
-/// What is sent in one turn of the loop leaves in one system call at the end of the turn, or two
-/// turns later where this side has dialed and sends no heartbeats; while a write is under way, all
-/// that is sent meanwhile makes the next one.
+/// What is sent in one turn of the loop leaves in one system call at the end of the turn; while a
+/// write is under way, all that is sent meanwhile makes the next one.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   /// On the connection's loop.
@@ -141,7 +140,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// The other side is one of us: Options::memory and stuck_max no longer hold for it.
   void set_trusted();
   /// From now on it carries heartbeats: small frames at a steady pace, whose sender misses their
-  /// answers by himself. They wait for no others, and their progress is looked at less often.
+  /// answers by himself. Their progress is looked at less often.
   void set_carries_heartbeats() { carries_heartbeats_ = true; }
   /// The connection closes with kTimedOut and `status` unless the deadline is cleared first.
   void SetDeadline(Duration timeout, Status status);
@@ -219,6 +218,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] asio::awaitable<bool> SpeaksPlainly();
   /// False: the connection has ended.
   asio::awaitable<bool> WaitForTurn();
+  /// What the socket has, without a wait. Sets `error` only where there is one.
+  std::size_t Receive(std::span<char> room, ErrorCode* error);
   /// What the socket has, for the session to decrypt.
   ErrorCode TakeEncrypted();
   std::size_t Decrypt(std::span<char> room, ErrorCode* error);
@@ -235,6 +236,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void StartWrite();
   /// What is in write_buffers_.
   void Write();
+  /// False: something is left of it.
+  bool WriteAtOnce();
+  void CountWritten(std::size_t bytes) const;
   /// The next part of chunks_ into write_buffers_; false: there is none.
   bool EncryptNext();
   void OnWritten(ErrorCode error, std::size_t bytes);

@@ -2,7 +2,6 @@
 #include <sys/socket.h>
 
 #include <array>
-#include <cerrno>
 #include <utility>
 
 #include "base/pieces.h"
@@ -126,13 +125,11 @@ CloseReason Connection::NoTls(const std::string& why) const {
 ErrorCode Connection::TakeEncrypted() {
   // One for all connections of the loop: nothing stays in it.
   thread_local std::array<char, kPieceBytes> bytes;
-  const ssize_t size =
-      ::recv(io_->socket.native_handle(), bytes.data(), bytes.size(), MSG_DONTWAIT);
-  if (size == 0) return asio::error::eof;
-  if (size < 0 && (errno == EAGAIN || errno == EINTR)) return {};
-  if (size < 0) return {errno, boost::system::system_category()};
-  io_->tls->Receive({bytes.data(), static_cast<std::size_t>(size)});
-  return {};
+  ErrorCode error;
+  if (const std::size_t size = Receive(bytes, &error); size > 0) {
+    io_->tls->Receive({bytes.data(), size});
+  }
+  return error;
 }
 
 std::size_t Connection::Decrypt(std::span<char> room, ErrorCode* error) {

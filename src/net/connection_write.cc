@@ -1,4 +1,7 @@
 // How a connection writes: a chain of completions, since it is begun from outside.
+#include <sys/socket.h>
+
+#include <cerrno>
 #include <optional>
 #include <utility>
 
@@ -12,10 +15,6 @@ namespace {
 /// How often a connection on which bytes wait is looked at.
 constexpr Duration kLookPause = std::chrono::milliseconds(50);
 constexpr Duration kHeartbeatsLookPause = 5 * kLookPause;
-
-/// Who has dialed writes so many turns later. What has arrived on its other connections leads to
-/// more by then, and a turn costs far less than a segment (decision 0033).
-constexpr int kGatherTurns = 2;
 
 /// A buffer sequence that is cheap to copy, as asio does.
 struct BufferList {
@@ -63,12 +62,8 @@ Sent Connection::SendEncoded(std::string_view frames) {
 void Connection::WakeWriter() {
   if (writer_awake_) return;
   writer_awake_ = true;
-  // Posted with the lock held: once the outbox is shut, nobody touches the loop through this any
-  // more.
-  asio::post(loop_->context(), [self = shared_from_this()] {
-    const bool gathers = self->io_ != nullptr && self->io_->dialer && !self->carries_heartbeats_;
-    self->loop_->RunBeforeYield(gathers ? kGatherTurns : 0, [self] { self->Flush(); });
-  });
+  // With the lock held: once the outbox is shut, no other thread touches the loop through this.
+  loop_->DeferWrite([self = shared_from_this()] { self->Flush(); });
 }
 
 void Connection::StartWrite() {
@@ -97,9 +92,44 @@ void Connection::StartWrite() {
   Write();
 }
 
+// Most writes are small, and the socket has room: they need no completion, and so no further turn.
+bool Connection::WriteAtOnce() {
+  // With TLS, a piece that is shorter than that is the last one.
+  if (write_buffers_.size() != 1 || write_buffers_.front().size() >= kPieceBytes) return false;
+  asio::const_buffer& buffer = write_buffers_.front();
+  const ssize_t sent = ::send(io_->socket.native_handle(), buffer.data(), buffer.size(),
+                              MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+    // A socket tells its error once. The handler must not hear it inside this call.
+    const ErrorCode error(errno, boost::system::system_category());
+    writing_ = true;
+    loop_->Post([self = shared_from_this(), error] { self->OnWritten(error, 0); });
+    return true;
+  }
+  if (sent <= 0) return false;
+  CountWritten(static_cast<std::size_t>(sent));
+  buffer += static_cast<std::size_t>(sent);
+  if (buffer.size() > 0) return false;
+  const std::lock_guard lock(mutex_);
+  outbox_.MarkWritten();
+  writer_awake_ = false;
+  if (outbox_.waiting_bytes() > 0 || life_ == Life::kLingering) {
+    WakeWriter();
+  } else {
+    outbox_.Take(&chunks_);  // Frees what was written: no budget counts it any more.
+  }
+  return true;
+}
+
+void Connection::CountWritten(std::size_t bytes) const {
+  if (options_.traffic == nullptr) return;
+  options_.traffic->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
+}
+
 void Connection::Write() {
-  writing_ = true;
   WatchProgress();
+  if (WriteAtOnce()) return;
+  writing_ = true;
   if (options_.stuck_max > Duration::zero()) {
     written_at_ = loop_->Now();
     WatchStuck();
@@ -121,9 +151,7 @@ void Connection::Write() {
 
 void Connection::OnWritten(ErrorCode error, std::size_t bytes) {
   writing_ = false;
-  if (options_.traffic != nullptr) {
-    options_.traffic->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
-  }
+  CountWritten(bytes);
   if (error) {
     if (closed()) {
       ShutSocket();

@@ -1,4 +1,5 @@
-// Tasks go straight to the io_context; all timers share one of its timers.
+// Posted tasks go straight to the io_context. Deferred ones share one of its tasks, and all timers
+// one of its timers.
 #include "net/event_loop.h"
 
 #include <pthread.h>
@@ -65,21 +66,57 @@ void EventLoop::Dispatch(env::Task task) {
   on_thread() ? task() : Post(std::move(task));
 }
 
-void EventLoop::PostAfterOthers(env::Task task) {
-  YieldThenRun(kYields, Now() + kYieldMax, std::move(task));
+void EventLoop::Defer(env::Task task) {
+  if (!on_thread()) return Post(std::move(task));
+  end_.deferred.push_back(std::move(task));
+  ScheduleEndOfTurn();
 }
 
-void EventLoop::YieldThenRun(int yields, MonotonicTime until, env::Task task) {
-  asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {
-    if (yields == 0 || Now() >= until) return task();
-    // What waits to be sent is what the others need to go on.
-    if (due_before_yield_ > 0) return YieldThenRun(yields, until, std::move(task));
-    YieldProcessor();
-    // One more turn, so that what has arrived meanwhile is answered before the next.
-    asio::post(context_, [this, yields, until, task = std::move(task)]() mutable {
-      YieldThenRun(yields - 1, until, std::move(task));
-    });
+void EventLoop::DeferWrite(env::Task write) {
+  if (!on_thread()) {
+    return asio::post(context_,
+                      [this, write = std::move(write)]() mutable { DeferWrite(std::move(write)); });
+  }
+  end_.writes.push_back(std::move(write));
+  ScheduleEndOfTurn();
+}
+
+void EventLoop::PostAfterOthers(env::Task task) {
+  if (end_.after_others.empty()) {
+    end_.yields_left = kYields;
+    end_.yield_until = Now() + kYieldMax;
+  }
+  end_.after_others.push_back(std::move(task));
+  ScheduleEndOfTurn();
+}
+
+// Asio looks at the sockets before it runs a posted task, but queues what it finds behind the task.
+// Deferred work gains from that; a write alone, such as a heartbeat, does not wait for it.
+void EventLoop::ScheduleEndOfTurn() {
+  if (std::exchange(end_.is_scheduled, true)) return;
+  asio::post(context_, [this] {
+    if (end_.deferred.empty() && end_.after_others.empty()) return EndTurn();
+    asio::post(context_, [this] { EndTurn(); });
   });
+}
+
+void EventLoop::EndTurn() {
+  RunAll(&end_.deferred);
+  RunAll(&end_.writes);  // Before a yield: it is what the others need to go on.
+  if (!end_.after_others.empty()) {
+    const bool is_due = end_.yields_left-- == 0 || Now() >= end_.yield_until;
+    is_due ? RunAll(&end_.after_others) : YieldProcessor();
+  }
+  end_.is_scheduled = false;
+  if (!end_.deferred.empty() || !end_.writes.empty() || !end_.after_others.empty()) {
+    ScheduleEndOfTurn();
+  }
+}
+
+void EventLoop::RunAll(std::vector<env::Task>* tasks) {
+  end_.running.swap(*tasks);
+  for (const env::Task& task : end_.running) task();
+  end_.running.clear();
 }
 
 MonotonicTime EventLoop::Now() const {

@@ -7,6 +7,7 @@
 #include <span>
 #include <thread>
 #include <unordered_map>
+#include <vector>
 
 #include "env/loop.h"
 #include "net/asio.h"
@@ -17,6 +18,9 @@ namespace ringfort::net {
 
 /// env::Loop on an asio::io_context with a thread of its own, which runs from construction to
 /// Stop().
+///
+/// A turn reads what has arrived, runs the deferred tasks, and then writes to each connection once
+/// (decision 0051).
 ///
 /// Timers count what CLOCK_BOOTTIME shows and wake by CLOCK_MONOTONIC: over a suspend of the
 /// machine those that were set before it fire late by up to what was left to wait, never early.
@@ -32,23 +36,15 @@ class EventLoop final : public env::Loop {
 
   /// After Stop() the task is kept and never run.
   void Post(env::Task task) override;
+  void Defer(env::Task task) override;
   void PostAfterOthers(env::Task task) override;
   void Dispatch(env::Task task) override;
   [[nodiscard]] MonotonicTime Now() const override;
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;
   void Cancel(env::TimerId timer) override;
 
-  /// Runs the task so many turns later; 0: now. PostAfterOthers does not give the processor away
-  /// meanwhile. On the loop.
-  template <typename Task>
-  void RunBeforeYield(int turns, Task task) {
-    if (turns == 0) return task();
-    ++due_before_yield_;
-    asio::post(context_, [this, turns, task = std::move(task)]() mutable {
-      --due_before_yield_;
-      RunBeforeYield(turns - 1, std::move(task));
-    });
-  }
+  /// Runs `write` at the end of the turn, after the deferred tasks. Thread-safe.
+  void DeferWrite(env::Task write);
 
   /// Lets the running task end, runs no other, and joins the thread. Again: nothing. Not on the
   /// loop.
@@ -61,7 +57,7 @@ class EventLoop final : public env::Loop {
   /// Forgets all timers, and what their tasks hold. On the loop.
   void DropTimers();
 
-  [[nodiscard]] bool on_thread() const { return std::this_thread::get_id() == thread_.get_id(); }
+  [[nodiscard]] bool on_thread() const { return work_.get_executor().running_in_this_thread(); }
   [[nodiscard]] asio::io_context& context() { return context_; }
   /// What is dialed from this loop. On the loop.
   [[nodiscard]] Names& names() { return names_; }
@@ -74,8 +70,10 @@ class EventLoop final : public env::Loop {
   /// Though `when` is not before wake_at_: the machine was suspended.
   [[nodiscard]] bool WakesAfter(MonotonicTime when) const;
   void RunDueTimers();
-  /// Gives the processor away so many times, but not after `until`; the loop turns in between.
-  void YieldThenRun(int yields, MonotonicTime until, env::Task task);
+  void ScheduleEndOfTurn();
+  void EndTurn();
+  /// Those that they add stay for the next call.
+  void RunAll(std::vector<env::Task>* tasks);
 
   asio::io_context context_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;
@@ -85,7 +83,18 @@ class EventLoop final : public env::Loop {
   /// When wake_ will fire; kForever when it is not set.
   MonotonicTime wake_at_ = kForever;
   env::TimerId last_timer_ = 0;
-  int due_before_yield_ = 0;
+  /// What waits for the end of a turn.
+  struct EndOfTurn {
+    bool is_scheduled = false;
+    std::vector<env::Task> deferred;
+    std::vector<env::Task> writes;
+    /// They wait for so many more turns, each of which ends with a yield; but not after that time.
+    std::vector<env::Task> after_others;
+    int yields_left = 0;
+    MonotonicTime yield_until;
+    /// Of RunAll; kept for its memory.
+    std::vector<env::Task> running;
+  } end_;
   DueTimers due_;
   std::unordered_map<env::TimerId, DueTimers::iterator> timers_;
   std::thread thread_;

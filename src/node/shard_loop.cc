@@ -196,7 +196,7 @@ void ShardLoop::Wake(replica::Replica* replica) {
 
 void ShardLoop::PostReadyPass() {
   if (std::exchange(pass_posted_, true)) return;
-  services_.loop->Post([this] { RunReadyPass(); });
+  services_.loop->Defer([this] { RunReadyPass(); });
 }
 
 void ShardLoop::WakeAt(replica::Replica* replica, MonotonicTime when, MonotonicTime now) {

@@ -5,4 +5,4 @@ ringfort_test(unit_net
     handshake_test.cc handshakes_test.cc http_server_test.cc listener_test.cc names_test.cc outbox_test.cc peer_links_test.cc peer_places_test.cc slot_table_test.cc
     tcp_progress_test.cc trust_test.cc
   LINKS ringfort_net)
-target_link_options(unit_net PRIVATE -Wl,--wrap=clock_gettime)
+target_link_options(unit_net PRIVATE -Wl,--wrap=clock_gettime,--wrap=recv)

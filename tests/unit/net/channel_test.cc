@@ -3,11 +3,25 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <memory>
 #include <vector>
 
 #include "net/connection_group.h"
 #include "tests/unit/net/loopback.h"
+
+namespace {
+thread_local int empty_receives = 0;
+}  // namespace
+
+// NOLINTBEGIN: the linker's names (--wrap).
+extern "C" ssize_t __real_recv(int socket, void* to, std::size_t size, int flags);
+extern "C" ssize_t __wrap_recv(int socket, void* to, std::size_t size, int flags) {
+  const ssize_t received = __real_recv(socket, to, size, flags);
+  if (received < 0 && errno == EAGAIN) ++empty_receives;
+  return received;
+}
+// NOLINTEND
 
 namespace ringfort::net {
 namespace {
@@ -97,6 +111,34 @@ class ChannelTest : public testing::Test {
   std::vector<std::shared_ptr<Channel>> channels_;
   Mailbox<Answer> answers_;
 };
+
+// Decision 0051.
+TEST_F(ChannelTest, NoReceiveFindsNothing) {
+  Channel* channel = Make();
+  Call(channel, 0);
+  const auto server = Accept();
+  for (int i = 0; i < 20; ++i) {
+    Respond(server.get(), ReadRequest(server.get()).first, 1);
+    ASSERT_TRUE(answers_.Next().value().ok());
+    Call(channel, 0);
+  }
+  EXPECT_EQ(RunOn(&loop_, [] { return empty_receives; }), 0);
+}
+
+// The kernel tells of both in one event, and the first receive shows only the answer.
+TEST_F(ChannelTest, AnEndThatCameWithTheLastAnswerIsSeen) {
+  Channel* channel = Make();
+  Call(channel, 0);
+  Call(channel, 1);
+  auto server = Accept();
+  const std::uint64_t first = ReadRequest(server.get()).first;
+  RunOn(&loop_, [&] {
+    Respond(server.get(), first, 1);
+    server.reset();
+  });
+  EXPECT_TRUE(answers_.Next().value().ok());
+  EXPECT_EQ(NextError().code(), Code::kUnavailable);
+}
 
 // Its address has become another's, or its name leads there.
 TEST_F(ChannelTest, AnotherNodeThanTheExpectedOneGetsNoRequest) {

@@ -184,18 +184,34 @@ TEST(ClocksTest, MonotonicTimeDoesNotGoBack) {
   EXPECT_GT(SystemWallClock().Now().time_since_epoch().count(), 0);
 }
 
-// Decision 0033. Its rounds alone are over after 13 turns.
-TEST(EventLoopThatYields, WaitsForWhatIsToBeSentUpToItsLimitOfTime) {
+// Decisions 0033 and 0051.
+TEST(ATurn, RunsDeferredTasksThenWritesAndOnlyThenYields) {
   EventLoop loop;
-  Mailbox<bool> in_order;
-  bool is_sent = false;
+  Mailbox<int> order;
   RunOn(&loop, [&] {
-    loop.RunBeforeYield(30, [&] { is_sent = true; });
-    loop.PostAfterOthers([&, limit = loop.Now() + std::chrono::milliseconds(2)] {
-      in_order.Put(is_sent || loop.Now() >= limit);
+    loop.DeferWrite([&] { order.Put(3); });
+    loop.Defer([&] {
+      order.Put(2);
+      loop.PostAfterOthers([&] { order.Put(5); });
+      loop.DeferWrite([&] { order.Put(4); });
     });
+    loop.Post([&] { order.Put(1); });
   });
-  EXPECT_EQ(in_order.Next(), true);
+  for (int i = 1; i <= 5; ++i) EXPECT_EQ(order.Next(), i);
+  loop.Stop();
+}
+
+TEST(ATurn, EndsThoughATaskDefersItselfForEver) {
+  EventLoop loop;
+  Mailbox<bool> ran;
+  const env::Task again = [&] { loop.Defer(again); };
+  RunOn(&loop, again);
+  loop.DeferWrite([&] { ran.Put(loop.on_thread()); });
+  loop.Defer([&] {
+    loop.PostAfterOthers([&] { ran.Put(true); });
+    loop.RunAt(loop.Now(), [&] { ran.Put(true); });
+  });
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(ran.Next(), true);
   loop.Stop();
 }
 

@@ -2,6 +2,7 @@
 #include "net/trust.h"
 
 #include <gmock/gmock.h>
+#include <malloc.h>
 #include <openssl/pem.h>
 
 #include <deque>
@@ -541,6 +542,25 @@ TEST_F(TrustTest, WhileAClusterIsSwitchedOverBothAreTaken) {
   EXPECT_TRUE(Ask(HelloOfClient()).ok());
   EXPECT_TRUE(Ask(HelloOfNode(2), Make(auth::Role::kNode, "2")).ok());
   EXPECT_EQ(Ask(HelloOfNode(2), Make(auth::Role::kNode, "3")).code(), Code::kUnauthenticated);
+}
+
+// The run: a thousand clients each read 8 MiB, and fall silent. No budget counts what was written.
+// (Sanitizers have a heap of their own, which this does not see.)
+TEST_F(TrustTest, AnIdleConnectionDoesNotKeepItsLastWrite) {
+  const auto heap_bytes = [] { return ::mallinfo2().uordblks + ::mallinfo2().hblkhd; };
+  OpenWithTls();
+  Connection::Options options;
+  options.credentials = *tls::Credentials::Load(Make(auth::Role::kOperator, "ada"));
+  const auto client = std::make_shared<Stranger>(HelloOfClient(), nullptr);
+  const auto connection = std::make_shared<Connection>(&loop_, &group_, client, options);
+  RunOn(&loop_, [&] { connection->Dial({"127.0.0.1", port_}, kPatience, kPatience); });
+  ASSERT_TRUE(client->answer.Next().value().ok());
+  proto::Request put;
+  put.mutable_write()->add_operations()->set_value(std::string(limits::kValueMax, 'v'));
+  const std::size_t before = heap_bytes();
+  ASSERT_EQ(connection->Send(FrameType::kRequest, 1, put), Sent::kQueued);
+  ASSERT_TRUE(within_.requests.Next().has_value());
+  EXPECT_LT(RunOn(&loop_, heap_bytes), before + limits::kValueMax / 2);
 }
 
 }  // namespace
