@@ -3,6 +3,6 @@
 
 namespace ringfort {
 
-inline constexpr char kVersion[] = "0.8.0";
+inline constexpr char kVersion[] = "0.9.0";
 
 }  // namespace ringfort

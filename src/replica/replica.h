@@ -344,7 +344,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Gives such a command its body. Notes in `write` what its answer needs.
   [[nodiscard]] SharedBytes MakeCommand(const Request& asked, wire::Command command,
                                         PendingWrite* write);
-  /// The shard's time, and the level that it takes to know it.
+  /// The shard's time, and the level that it takes to read a command that has it.
   void StampTime(MonotonicTime now, wire::Command* command);
 
   // apply.cc: the state machine.

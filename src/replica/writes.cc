@@ -151,7 +151,8 @@ storage::DiskRoom Replica::Room() const {
 }
 
 void Replica::StampTime(MonotonicTime now, wire::Command* command) {
-  command->level = features::kExpiry;
+  const bool has_envelopes = host_->feature_level() >= features::kEnvelopes;
+  command->level = has_envelopes ? features::kEnvelopes : features::kExpiry;
   command->shard_time = ReadClock(now);
 }
 
@@ -182,7 +183,7 @@ SharedBytes Replica::MakeCommand(const Request& asked, wire::Command command, Pe
       command.drawn_session = write->session;
     }
     if (level >= features::kOwnedSessions) {
-      command.level = features::kOwnedSessions;
+      command.level = std::max(command.level, features::kOwnedSessions);
       command.session_owner = asked.owner;
     }
   } else if (request.has_verify_shard()) {

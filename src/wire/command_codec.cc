@@ -1,5 +1,7 @@
 #include "wire/command_codec.h"
 
+#include "features/features.h"
+#include "wire/envelope.h"
 #include "wire/fields.h"
 
 namespace ringfort::wire {
@@ -90,7 +92,7 @@ void WriteFields(const Operation& body, auto& out) {
   out.Varint(Proto::kKindFieldNumber, static_cast<std::uint64_t>(body.kind));
   out.Message(Proto::kKeyFieldNumber, [&](auto& inner) { WriteKey(body, inner); });
   out.Bytes(Proto::kValueFieldNumber, body.value);
-  if (body.condition.kind != proto::Condition::NONE || body.condition.version != 0) {
+  if (!body.condition.empty()) {
     out.Message(Proto::kConditionFieldNumber,
                 [&](auto& inner) { WriteFields(body.condition, inner); });
   }
@@ -243,6 +245,24 @@ Operation ViewOf(const proto::Operation& from) {
   return to;
 }
 
+[[gnu::flatten]] SharedBytes EncodeProtobuf(const Command& command) {
+  FieldWriter<CountingSink> counter;
+  WriteFields(command, counter);
+  return SharedBytes::Filled(counter.sink.bytes(), [&](char* begin) {
+    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
+    WriteFields(command, writer);
+  });
+}
+
+[[gnu::flatten]] bool DecodeProtobuf(std::string_view bytes, Command* command) {
+  try {
+    ReadFields({bytes.data(), bytes.size()}, command);
+    return true;
+  } catch (const protozero::exception&) {
+    return false;
+  }
+}
+
 }  // namespace
 
 Write ViewOf(const proto::Write& write) {
@@ -256,22 +276,14 @@ Write ViewOf(const proto::Write& write) {
   return view;
 }
 
-[[gnu::flatten]] SharedBytes EncodeCommand(const Command& command) {
-  FieldWriter<CountingSink> counter;
-  WriteFields(command, counter);
-  return SharedBytes::Filled(counter.sink.bytes(), [&](char* begin) {
-    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
-    WriteFields(command, writer);
-  });
+SharedBytes EncodeCommand(const Command& command) {
+  return command.level >= features::kEnvelopes ? EncodeEnvelope(command) : EncodeProtobuf(command);
 }
 
-[[gnu::flatten]] std::optional<Command> DecodeCommand(std::string_view bytes) {
+std::optional<Command> DecodeCommand(std::string_view bytes) {
   std::optional<Command> command(std::in_place);
-  try {
-    ReadFields({bytes.data(), bytes.size()}, &*command);
-  } catch (const protozero::exception&) {
-    command.reset();
-  }
+  const auto decode = IsEnvelope(bytes) ? DecodeEnvelope : DecodeProtobuf;
+  if (!decode(bytes, &*command)) command.reset();
   return command;
 }
 

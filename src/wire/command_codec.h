@@ -1,5 +1,6 @@
-// What an entry of the log tells the state machine (proto::Command). The primary encodes it once;
-// every replica reads it in place. All functions are pure.
+// What an entry of the log tells the state machine. The primary encodes it once; every replica
+// reads it in place. From features::kEnvelopes on its bytes are those of envelope.h, below that
+// level those of proto::Command. All functions are pure.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
@@ -19,6 +20,8 @@ namespace ringfort::wire {
 struct Condition {
   proto::Condition::Kind kind = proto::Condition::NONE;
   std::uint64_t version = 0;
+
+  [[nodiscard]] bool empty() const { return kind == proto::Condition::NONE && version == 0; }
 };
 
 struct Increment {
@@ -67,9 +70,9 @@ struct Command {
 /// release would read it [release.understood].
 Write ViewOf(const proto::Write& write);
 
-/// `command.body` is set.
+/// In the format of its level. `command.body` is set, and keys are within limits.h.
 SharedBytes EncodeCommand(const Command& command);
-/// None: the bytes are no protobuf message. Level, body and kinds may be unknown ones.
+/// None: the bytes are of neither format. Level and kinds may be unknown, and the body not set.
 std::optional<Command> DecodeCommand(std::string_view bytes);
 /// Without a look at the body. 0 also of what cannot be read: that stops whoever applies it.
 FeatureLevel LevelOfCommand(std::string_view bytes);

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "base/check.h"
+#include "features/features.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/limits.h"
 #include "ringfort/peer.pb.h"
 #include "wire/command_codec.h"
+#include "wire/envelope.h"
 #include "wire/frame.h"
 #include "wire/map_codec.h"
 #include "wire/raft_batch.h"
@@ -26,10 +28,15 @@ void TakePayload(std::string_view payload) {
   if (const auto batch = SplitBatch(payload); batch.ok()) {
     for (const std::string_view message : *batch) static_cast<void>(DecodeMessage(message));
   }
-  if (const auto command = DecodeCommand(payload);
+  if (auto command = DecodeCommand(payload);
       command && command->body != proto::Command::BODY_NOT_SET) {
-    const SharedBytes again = EncodeCommand(*command);
-    RF_CHECK(EncodeCommand(DecodeCommand(again.view()).value()) == again);
+    if (IsEnvelope(payload)) {
+      RF_CHECK(EncodeCommand(*command).view() == payload);
+    } else {
+      command->level = std::min(command->level, features::kEnvelopes - 1);
+      const SharedBytes again = EncodeCommand(*command);
+      RF_CHECK(EncodeCommand(DecodeCommand(again.view()).value()) == again);
+    }
   }
   proto::Members members;
   if (members.ParseFromString(bytes)) static_cast<void>(DecodeMembers(members));

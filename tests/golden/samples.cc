@@ -1012,6 +1012,53 @@ std::vector<Sample> SaltedSegments() {
   return samples;
 }
 
+std::vector<Sample> Envelopes() {
+  std::vector<Sample> samples;
+  wire::Command command;
+  const auto add = [&](const std::string& name, proto::Command::BodyCase body) {
+    command.body = body;
+    samples.push_back({"command/" + name + "/8", std::string(wire::EncodeCommand(command).view()),
+                       [](std::string_view bytes) {
+                         const auto read = wire::DecodeCommand(bytes);
+                         if (!read) return Status(Code::kCorruption, "it is no command");
+                         return Same(std::string(wire::EncodeCommand(*read).view()), bytes);
+                       }});
+  };
+  command.level = FeatureLevel(8);
+  command.session_time_us = 77;
+  command.shard_time = ShardTime(1'700'000'000'000'000);
+  add("verify", proto::Command::kVerify);
+  add("move_time", proto::Command::kMoveTime);
+  command.drawn_session = SessionId(0x9d1f03a755c2e810);
+  command.session_owner = 6;
+  add("open_session", proto::Command::kOpenSession);
+  command.write.session = SessionId(12);
+  command.write.first_unanswered = Sequence(4);
+  add("keep_session", proto::Command::kKeepSession);
+  command.write.sequence = Sequence(5);
+  command.write.return_previous = true;
+  command.write.operations = {
+      {proto::Operation::PUT,
+       "user:17",
+       "name",
+       "Ada",
+       {proto::Condition::IF_VERSION, 9},
+       {},
+       {},
+       {}},
+      {proto::Operation::INCREMENT,
+       "user:17",
+       "n",
+       "",
+       {},
+       wire::Increment{-1, 2, -3, 4},
+       wire::Expiry{500, true},
+       {}},
+      {proto::Operation::DELETE_RANGE, "user:17", "a", "", {}, {}, {}, "b"}};
+  add("write", proto::Command::kWrite);
+  return samples;
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
@@ -1020,7 +1067,7 @@ std::vector<Release> Releases() {
           {"0.6.0", LevelFive()},          {"0.6.1", HoldsTokensAndOperators()},
           {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
           {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()},
-          {"0.8.0", SaltedSegments()}};
+          {"0.8.0", SaltedSegments()},     {"0.9.0", Envelopes()}};
 }
 
 std::vector<Sample> LevelOne() {

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "raft/members.h"
+#include "wire/command_codec.h"
 
 namespace ringfort::sim {
 
@@ -27,9 +28,7 @@ DriftingClock AnyClock(Events* events, Random& random) {
 
 /// A command of a level above 0, which may be large.
 bool IsNewer(std::string_view bytes) {
-  proto::Command command;
-  return command.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
-         command.level() > 0;
+  return wire::LevelOfCommand(bytes) > FeatureLevel();
 }
 
 }  // namespace
