@@ -110,10 +110,10 @@ class Cluster:
         return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]
 
     @contextlib.contextmanager
-    def Frozen(self):
-        """All nodes stand still for as long as the block runs."""
+    def Frozen(self, nodes=None):
+        """These nodes, or all, stand still for as long as the block runs."""
         with contextlib.ExitStack() as frozen:
-            for pid in self.Pids():
+            for pid in [self.Pids()[node - 1] for node in nodes] if nodes else self.Pids():
                 os.kill(pid, signal.SIGSTOP)
                 frozen.callback(os.kill, pid, signal.SIGCONT)
             yield

@@ -40,77 +40,8 @@ ShardLoop::ShardLoop(ShardLoopOptions options, Services services)
     : options_(options),
       services_(std::move(services)),
       inbox_(services_.loop),
-      ticked_at_(services_.loop->Now()) {}
-
-bool ShardLoop::Hangs(MonotonicTime now) const {
-  return now - ticked_at_.load(std::memory_order_relaxed) > options_.stall_max / 2;
-}
-
-void ShardLoop::Start() {
-  Tick();
-}
-
-void ShardLoop::Tick() {
-  idle_timer_ = 0;
-  if (stopped_) return;
-  inbox_.Read();
-  const MonotonicTime now = Now();
-  ticked_at_.store(now, std::memory_order_relaxed);
-  if (services_.log->stalled_for() > options_.stall_max) {
-    ForEach([now](replica::Replica& replica) {
-      if (replica.raft().role() == raft::Role::kPrimary) replica.StepDown(now);
-    });
-  }
-  HandOverWhenFull(now);
-  const MonotonicTime overdue_at = LookAtPeers(now);
-  const std::vector<Slot*> active = std::exchange(active_, {});
-  for (Slot* slot : active) {
-    NoteActivity();
-    slot->active = false;
-    if (slot->replica == nullptr) continue;
-    Refresh(slot);
-    slot->replica->Tick(now);
-    if (!CanQuiesce(*slot->replica, now)) Activate(slot);
-  }
-  for (const auto& [shard, seeding] : seedings_) seeding->Tick();
-  if (active_.empty()) {
-    const MonotonicTime next = std::min(NextMultiple(now, options_.idle_tick), overdue_at);
-    idle_timer_ = services_.loop->RunAt(next, [this] { Tick(); });
-  } else {
-    services_.loop->RunAt(now + options_.tick, [this] { Tick(); });
-  }
-}
-
-void ShardLoop::EndIdleness() {
-  if (idle_timer_ == 0) return;
-  services_.loop->Cancel(idle_timer_.exchange(0));
-  services_.loop->RunAt(std::max(Now(), ticked_at_.load() + options_.tick), [this] { Tick(); });
-}
-
-// A primary whose disk is full would refuse what another may still take.
-void ShardLoop::HandOverWhenFull(MonotonicTime now) {
-  if (OwnRoom() == storage::DiskRoom::kEnough) return;
-  if (handed_over_at_ != kNever && now - handed_over_at_ < options_.stall_max) return;
-  handed_over_at_ = now;
-  ForEach([this, now](replica::Replica& replica) {
-    replica.HandOver([this](NodeId node) { return RoomOf(node) == storage::DiskRoom::kEnough; },
-                     now);
-  });
-}
-
-void ShardLoop::Activate(Slot* slot) {
-  NoteActivity();
-  if (slot->active) return;
-  slot->active = true;
-  active_.push_back(slot);
-  EndIdleness();
-}
-
-void ShardLoop::ActivateAll() {
-  for (Slot& slot : slots_) {
-    if (slot.replica != nullptr) Activate(&slot);
-  }
-}
+      made_at_(services_.loop->Now()),
+      turned_at_(made_at_) {}
 
 void ShardLoop::Add(std::shared_ptr<replica::Replica> replica) {
   const ShardId shard = replica->shard();
@@ -199,21 +130,6 @@ void ShardLoop::PostReadyPass() {
   services_.loop->Defer([this] { RunReadyPass(); });
 }
 
-void ShardLoop::WakeAt(replica::Replica* replica, MonotonicTime when, MonotonicTime now) {
-  Slot* slot = SlotOf(*replica);
-  if (stopped_ || slot == nullptr) return;
-  Activate(slot);
-  // What is later than the next tick is seen by a tick.
-  if (slot->wake_at <= when || when > now + options_.tick) return;
-  slot->wake_at = when;
-  services_.loop->RunAt(when, [this, slot, when] {
-    if (slot->wake_at == when) slot->wake_at = kForever;
-    if (stopped_ || slot->replica == nullptr) return;
-    Refresh(slot);
-    slot->replica->Tick(Now());
-  });
-}
-
 void ShardLoop::RunInPool(replica::Pool pool, const void* asker, env::Task work, env::Task then) {
   services_.pools.at(static_cast<std::size_t>(pool))
       ->PostFor(asker, [this, work = std::move(work), then = std::move(then)] {
@@ -268,6 +184,7 @@ void ShardLoop::Store() {
       const MonotonicTime now = Now();
       for (const auto& [replica, persist_id] : *stored) {
         replica->OnStored(persist_id, now, &effects_);
+        if (Slot* const slot = SlotOf(*replica)) Activate(slot);
       }
       if (!effects_.messages.empty()) PostReadyPass();
     });
@@ -316,8 +233,11 @@ void ShardLoop::Deliver(const env::PeerIdentity& from, std::vector<wire::ShardMe
   for (wire::ShardMessage& message : messages) {
     // The sender leaves them out too, once it has heard of it.
     if (!takes_commands && !LeaveOutCommands(&message.message)) continue;
-    replica::Replica* replica = Find(message.shard);
-    if (replica != nullptr) replica->Receive(from, message.message, now);
+    Slot* const slot = SlotOf(message.shard);
+    if (slot == nullptr) continue;
+    Refresh(slot);
+    Activate(slot);  // Also a message that needs no turn may move the deadline.
+    slot->replica->Receive(from, message.message, now);
   }
 }
 

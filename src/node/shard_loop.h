@@ -45,10 +45,11 @@ struct Acknowledged {
 };
 
 struct ShardLoopOptions {
-  Duration tick = std::chrono::milliseconds(20);
-  /// While all replicas are quiesced: between two looks at the disk and the peers, unless a peer
-  /// becomes overdue before. Well below half of stall_max, from where a loop hangs.
-  Duration idle_tick = std::chrono::milliseconds(100);
+  /// A replica's tick may be so late: deadlines within one such step share a wake-up.
+  Duration timer_slack = std::chrono::milliseconds(20);
+  /// Between two looks at the disk and the peers, unless one of them becomes overdue before. Well
+  /// below half of stall_max, from where a loop hangs.
+  Duration watch_interval = std::chrono::milliseconds(100);
   /// A log write that takes longer than this makes the node lead nothing [liveness.stalled-disk].
   Duration stall_max = std::chrono::milliseconds(600);
   /// One message to a peer has at most so many bytes, or carries a single append.
@@ -118,18 +119,18 @@ class ShardLoop final : public replica::Host {
   ShardLoop(ShardLoopOptions options, Services services);
 
   [[nodiscard]] env::Loop* loop() { return services_.loop; }
-  /// For what heartbeats tell. It is read before each tick, and before a replica is refreshed.
-  /// Thread-safe.
+  /// For what heartbeats tell. It is read at each look at the peers, and before a replica is
+  /// refreshed. Thread-safe.
   [[nodiscard]] Inbox& inbox() { return inbox_; }
   /// Whether the loop has not turned for long. Thread-safe.
   [[nodiscard]] bool Hangs(MonotonicTime now) const;
   /// Whether all its replicas are quiesced. Thread-safe.
-  [[nodiscard]] bool is_idle() const { return idle_timer_ != 0; }
+  [[nodiscard]] bool is_idle() const { return active_ == 0; }
 
   /// Grows whenever a replica is ticked, asked for, added or removed. Thread-safe.
   [[nodiscard]] std::uint64_t activity() const { return activity_.load(std::memory_order_relaxed); }
 
-  /// Begins to tick.
+  /// Begins to look at the disk and the peers.
   void Start();
   void Add(std::shared_ptr<replica::Replica> replica);
   /// Takes the replica off the loop and ends it; what is under way for it still holds it.
@@ -161,8 +162,8 @@ class ShardLoop final : public replica::Host {
   [[nodiscard]] bool IsHeard(NodeId node);
   /// How many replicas there are.
   [[nodiscard]] std::size_t size() const;
-  /// How many replicas take part in no tick.
-  [[nodiscard]] std::size_t quiesced() const { return slots_.size() - active_.size(); }
+  /// How many replicas have no deadline.
+  [[nodiscard]] std::size_t quiesced() const { return slots_.size() - active_; }
   /// How much went together, since the start. Thread-safe.
   struct Batching {
     /// Calls of LogStore::Append.
@@ -243,14 +244,21 @@ class ShardLoop final : public replica::Host {
     Term term;
     bool counts = false;
   };
+  /// Why a replica gets its next tick.
+  enum class Timer : std::uint8_t {
+    kQuiesced,    ///< It gets none.
+    kDeadline,    ///< It has named the time.
+    kAfterEvent,  ///< Something has happened since: it is asked again after the next step.
+  };
   struct Slot {
     /// Null once removed; the slot stays, for timers may still name it.
     std::shared_ptr<replica::Replica> replica;
     /// It is in awake_.
     bool awake = false;
-    /// It is in active_.
-    bool active = false;
-    /// The earliest timer set for it.
+    Timer timer = Timer::kQuiesced;
+    /// Its place in due_.
+    MonotonicTime tick_at = kForever;
+    /// The earliest timer without slack that is set for it.
     MonotonicTime wake_at = kForever;
     /// `heard_` when it was last refreshed as a primary, and in another role. Nothing older is
     /// given to it: its times would go back.
@@ -303,8 +311,13 @@ class ShardLoop final : public replica::Host {
   [[nodiscard]] bool IsOverdue(MonotonicTime heard_at, MonotonicTime now) const {
     return heard_at != kNever && now - heard_at > options_.peer_unheard_max;
   }
-  void Tick();
-  void EndIdleness();
+  void Watch();
+  /// Returns when the log write that is under way will have taken too long.
+  MonotonicTime StepDownWhenStalled(MonotonicTime now);
+  /// Unless it gets a tick before.
+  void TickAfter(Slot* slot, MonotonicTime deadline);
+  void TickDue(MonotonicTime when);
+  void Tick(Slot* slot, MonotonicTime now);
   void PostReadyPass();
   void StoreSoon();
   void Store();
@@ -323,8 +336,10 @@ class ShardLoop final : public replica::Host {
   std::vector<Slot*> slot_of_;
   /// Who gets a turn next, in the order in which they asked.
   std::vector<Slot*> awake_;
-  /// Who is not silent: gets ticks.
-  std::vector<Slot*> active_;
+  /// Who gets a tick when. Each time has a timer; a slot counts only under its tick_at.
+  std::map<MonotonicTime, std::vector<Slot*>> due_;
+  /// How many slots are not quiesced.
+  std::atomic<std::size_t> active_ = 0;
   std::map<NodeId, Peer> peers_;
   /// Of the shards for which a replica was ever made here.
   std::map<ShardId, std::unique_ptr<replica::Seeding>> seedings_;
@@ -338,11 +353,10 @@ class ShardLoop final : public replica::Host {
   std::size_t recent_entries_ = 0;
   Batching batching_;
   bool store_posted_ = false;
-  /// Of the next tick while no replica needs one; else 0.
-  std::atomic<env::TimerId> idle_timer_ = 0;
   bool pass_posted_ = false;
   bool stopped_ = false;
-  std::atomic<MonotonicTime> ticked_at_;
+  const MonotonicTime made_at_;
+  std::atomic<MonotonicTime> turned_at_;
   std::atomic<std::uint64_t> activity_ = 0;
 };
 

@@ -227,13 +227,17 @@ Progress Raft::FirstProgress(MonotonicTime now) const {
   return progress;
 }
 
-void Raft::CheckQuorum(MonotonicTime now) {
-  const MonotonicTime heard = QuorumValue(members(), [&](ReplicaId id) {
+MonotonicTime Raft::QuorumHeardAt(MonotonicTime now) const {
+  return QuorumValue(members(), [&](ReplicaId id) {
     const auto progress = leading_.progress.find(id);
     return id == self_                           ? now
            : progress == leading_.progress.end() ? kNever
                                                  : progress->second.heard_at;
   });
+}
+
+void Raft::CheckQuorum(MonotonicTime now) {
+  const MonotonicTime heard = QuorumHeardAt(now);
   if (heard == kNever || now - heard >= options_.election_timeout) StepDown(now);
 }
 

@@ -151,9 +151,7 @@ bool Raft::IsQuiesced() const {
     return !suspect() && !following_.primary_down &&
            following_.follows == std::optional<Term>(term());
   }
-  if (role_ != Role::kPrimary || !serving() || leading_.transfer || !reads_.waiting.empty())
-    return false;
-  if (members().joint() || !members().learners.empty() || LacksLease()) return false;
+  if (!IsSteadyPrimary()) return false;
   return std::all_of(leading_.progress.begin(), leading_.progress.end(), [&](const auto& one) {
     const Progress& progress = one.second;
     return !progress.connected ||

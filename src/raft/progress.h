@@ -155,6 +155,8 @@ struct Progress {
 
   /// What it lacks is on its way, and what it has counts.
   [[nodiscard]] bool KeepsUp() const { return connected && counted && state == State::kReplicate; }
+  /// Nothing is sent to it until it answers, or the answer is overdue.
+  [[nodiscard]] bool AwaitsProbe() const { return state == State::kProbe && probing; }
   /// It kept up, and what was sent to it may still arrive.
   [[nodiscard]] bool IsProbedBehindInflights() const {
     return connected && counted && state == State::kProbe && !inflights.empty();

@@ -147,11 +147,6 @@ void Raft::Tick(MonotonicTime now) {
   BecomeSureIfCaughtUp(now);
 }
 
-MonotonicTime Raft::next_wakeup() const {
-  if (role_ != Role::kPrimary) return campaign_.next_at;
-  return serving() || leading_.waited ? kForever : leading_.commit_from;
-}
-
 void Raft::OnPersisted(MonotonicTime now, std::uint64_t persist_id) {
   while (!storing_.empty() && storing_.front().persist_id <= persist_id) {
     durable_ = std::max(durable_, storing_.pop_front().last);

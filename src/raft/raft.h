@@ -24,7 +24,7 @@
 //     }
 //     apply entries up to raft.applicable(), then raft.OnApplied(index)
 //     answer ready.reads once their index is applied
-//     wake up again at raft.next_wakeup(), and at every tick of the node
+//     tick at raft.next_wakeup(), and soon after raft.NextDeadline(now)
 //
 // What it relies on [liveness.link]: a connection delivers in order, once, a prefix of what was
 // sent, and only to the process that it was made to; what an earlier process of the sender, or an
@@ -98,7 +98,7 @@ class Raft {
   /// A message arrived. Answers count from members only. What a primary or a candidate asks is
   /// heard from anybody: who was away for long does not know the members of now (thesis 4.1).
   void Step(MonotonicTime now, const Message& message);
-  /// Time passed. Called every few tens of milliseconds, and at next_wakeup().
+  /// Time passed. Called at next_wakeup() and after NextDeadline(); more calls do no harm.
   void Tick(MonotonicTime now);
   /// Adds commands to the log; returns the first one's index, or none when this is not the primary.
   /// Or while it hands its role over.
@@ -198,8 +198,11 @@ class Raft {
            !next_.reads.empty() || leading_.replicate_wanted;
   }
   Ready TakeReady(MonotonicTime now);
-  /// When Tick wants to be called at the latest.
+  /// When Tick wants to be called on time: a failover waits for it.
   [[nodiscard]] MonotonicTime next_wakeup() const;
+  /// Until then, or the next event, a tick sends and stores nothing. It may come some tens of
+  /// milliseconds later. `now` or earlier: tick again after such a pause.
+  [[nodiscard]] MonotonicTime NextDeadline(MonotonicTime now) const;
 
   // How things stand.
 
@@ -270,6 +273,11 @@ class Raft {
   [[nodiscard]] bool HasLease(MonotonicTime now) const;
 
  private:
+  // deadlines.cc
+  /// It serves, and no transfer, read or change of members is under way.
+  [[nodiscard]] bool IsSteadyPrimary() const;
+  [[nodiscard]] MonotonicTime RetryDeadline(MonotonicTime now, const Progress& progress) const;
+
   // election.cc
   void BecomeFollower(MonotonicTime now, Term term, ReplicaId primary);
   void StartPreVote(MonotonicTime now);
@@ -283,6 +291,7 @@ class Raft {
   [[nodiscard]] Duration RankPause(Duration step);
   [[nodiscard]] Duration RoundPause(Duration first);
   void HeardOfPrimary(MonotonicTime now, ReplicaId primary);
+  [[nodiscard]] MonotonicTime QuorumHeardAt(MonotonicTime now) const;
   void CheckQuorum(MonotonicTime now);
   [[nodiscard]] Progress FirstProgress(MonotonicTime now) const;
 

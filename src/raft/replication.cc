@@ -337,6 +337,7 @@ void Raft::RetryReplication(MonotonicTime now) {
     } else if ((progress.commit_sent < CommitToSend() && !is_busy) || (overdue && may_have_news)) {
       SendAppend(now, follower, progress, {});
     }
+    if (progress.AwaitsProbe()) continue;
     if (progress.next <= log_.last_index() || progress.state == Progress::State::kProbe) {
       leading_.replicate_wanted = true;
     }

@@ -310,10 +310,20 @@ void Replica::FillCopy(proto::ShardCopy* copy, MonotonicTime now) const {
   copy->set_data_bytes(data_->size_bytes());
 }
 
+bool Replica::WaitsOnlyForRaft() const {
+  return damage_.empty() && reads_.size() == 0 && stale_replicas_.empty() && !applying_in_pool_ &&
+         senders_.empty() && !IsReceiving();
+}
+
 bool Replica::IsQuiesced() const {
-  return raft_.IsQuiesced() && damage_.empty() && writes_.empty() && reads_.size() == 0 &&
-         after_sync_.empty() && stale_replicas_.empty() && !applying_in_pool_ && senders_.empty() &&
-         !IsReceiving();
+  return raft_.IsQuiesced() && WaitsOnlyForRaft() && writes_.empty() && after_sync_.empty();
+}
+
+MonotonicTime Replica::NextDeadline(MonotonicTime now) const {
+  if (!WaitsOnlyForRaft() || CanApply() || import_ != nullptr) return now;
+  const MonotonicTime asks_at =
+      alone_since_ == kNever ? kForever : std::max(alone_since_, asked_membership_at_) + kAloneMax;
+  return std::min({raft_.NextDeadline(now), writes_.NextDeadline(now), asks_at});
 }
 
 }  // namespace ringfort::replica

@@ -200,6 +200,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   [[nodiscard]] bool is_damaged() const { return !damage_.empty(); }
   /// Nothing is under way: until an event comes it needs no turn and no tick.
   [[nodiscard]] bool IsQuiesced() const;
+  /// Right after a tick: as raft::Raft::NextDeadline, for all that waits here.
+  [[nodiscard]] MonotonicTime NextDeadline(MonotonicTime now) const;
   /// Where the member is, or a stranger that was heard of; 0: nobody knows.
   [[nodiscard]] NodeId NodeOf(ReplicaId id) const;
   /// The nodes of the other members.
@@ -233,6 +235,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // members.cc: who takes part, and who no longer does.
   void AskWhetherMember(MonotonicTime now);
   void AskMembers(MonotonicTime now);
+  /// No read, apply, snapshot or repair is under way.
+  [[nodiscard]] bool WaitsOnlyForRaft() const;
   void AnswerStaleReplica(NodeId node, ReplicaId stale, bool witness);
   /// Whether so many nodes say that this replica was removed, and one of them at least is a member
   /// by the log or by the map.

@@ -118,6 +118,15 @@ void WriteQueue::Expire(MonotonicTime now) {
   for (const Request& write : late) Refuse(write, TooLateResponse(Effect::kNotApplied));
 }
 
+MonotonicTime WriteQueue::NextDeadline(MonotonicTime now) const {
+  if (has_held() || has_unproposed()) return now;
+  MonotonicTime next = kForever;
+  for (const PendingWrite& write : proposed_) {
+    if (write.reply) next = std::min(next, write.deadline);
+  }
+  return next;
+}
+
 void WriteQueue::FailProposed(const proto::Response& why) {
   traced_ = 0;
   logged_.clear();

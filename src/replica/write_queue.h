@@ -74,6 +74,8 @@ class WriteQueue {
 
   /// Answers writes whose deadline has passed [node.deadline], but for held ones.
   void Expire(MonotonicTime now);
+  /// The first at which Expire answers one; `now` while some are not proposed.
+  [[nodiscard]] MonotonicTime NextDeadline(MonotonicTime now) const;
   void FailProposed(const proto::Response& why);
 
   [[nodiscard]] bool has_held() const { return !held_.empty(); }

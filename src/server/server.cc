@@ -40,7 +40,7 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   raft.lease_reads = flags_.lease_reads;
   options.liveness.lease = flags_.lease;
   options.liveness.interval = flags_.heartbeat_interval;
-  options.shard_loop.idle_tick = 2 * flags_.heartbeat_interval;
+  options.shard_loop.watch_interval = 2 * flags_.heartbeat_interval;
   options.shard_loop.stall_max = flags_.election_timeout;
   // Two heartbeats before the timers of those who hear of nothing else run out.
   options.shard_loop.peer_unheard_max = flags_.election_timeout - 2 * flags_.heartbeat_interval;

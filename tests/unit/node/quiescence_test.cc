@@ -226,6 +226,32 @@ TEST_F(QuiescedPrimary, ANewConnectionWakesItForOneProbe) {
   EXPECT_TRUE(world_.is_quiesced());
 }
 
+// [liveness.deadline]: node 3 is frozen. A tick every 20 ms would be 150 of them, with their turns.
+TEST_F(QuiescedPrimary, SleepsBetweenTheProbesOfAFollowerThatDoesNotAnswer) {
+  world_.shards().OnNodeConnected(NodeId(3));
+  Acks(1s, {2});
+  world_.Sent(RaftKind::kAppendRequest);
+  const std::uint64_t before = world_.shards().activity();
+  Acks(3s, {2});
+  const int probes = world_.Sent(RaftKind::kAppendRequest);
+  EXPECT_NEAR(probes, 3s / 160ms, 1);
+  // For each: its tick, the begin and the end of its turn, and the tick after that.
+  EXPECT_LE(world_.shards().activity() - before, 4 * (probes + 1));
+}
+
+TEST_F(QuiescedPrimary, AnswersAWriteAtItsDeadlineBetweenTwoProbes) {
+  replica::Request write;
+  write.body.mutable_verify_shard();
+  write.deadline = world_.loop().Now() + 240ms;
+  const auto is_answered = std::make_shared<bool>(false);
+  write.reply = [is_answered](const proto::Response&) { *is_answered = true; };
+  world_.replica().Submit(std::move(write));
+  world_.loop().Pass(239ms);
+  EXPECT_FALSE(*is_answered);
+  world_.loop().Pass(22ms);
+  EXPECT_TRUE(*is_answered);
+}
+
 // The link to node 3 was dialed anew, and this loop has yet to hear of it: what it sends now comes
 // after what was lost with the connection before, so it must not go.
 TEST_F(QuiescedPrimary, NothingIsSentOnAConnectionThatItDoesNotKnow) {

@@ -195,7 +195,14 @@ void Cluster::DropReplica(NodeIndex n, std::size_t s) {
 void Cluster::StartTicking(NodeIndex n) {
   AfterOn(n, milliseconds(25), [this, n] {
     for (std::size_t s = 0; s < kShards; ++s) {
-      Drive(n, s, [](Raft& raft, MonotonicTime now) { raft.Tick(now); });
+      Drive(n, s, [](Raft& raft, MonotonicTime now) {
+        const bool is_early = now < raft.NextDeadline(now);
+        const std::pair before(raft.role(), raft.commit());
+        raft.Tick(now);
+        if (is_early && (raft.HasReady() || before != std::pair(raft.role(), raft.commit()))) {
+          throw Violation("a tick had work before the deadline");  // [liveness.deadline]
+        }
+      });
     }
     StartTicking(n);
   });

@@ -1,0 +1,118 @@
+// When a ShardLoop ticks a replica [liveness.deadline], and when it looks at its disk and peers.
+#include <algorithm>
+#include <utility>
+
+#include "node/shard_loop.h"
+
+namespace ringfort::node {
+
+bool ShardLoop::Hangs(MonotonicTime now) const {
+  return now - turned_at_.load(std::memory_order_relaxed) > options_.stall_max / 2;
+}
+
+void ShardLoop::Start() {
+  Watch();
+}
+
+void ShardLoop::Watch() {
+  if (stopped_) return;
+  inbox_.Read();
+  const MonotonicTime now = Now();
+  turned_at_.store(now, std::memory_order_relaxed);
+  const MonotonicTime stalled_at = StepDownWhenStalled(now);
+  HandOverWhenFull(now);
+  const MonotonicTime overdue_at = LookAtPeers(now);
+  for (const auto& [shard, seeding] : seedings_) seeding->Tick();
+  services_.loop->RunAt(
+      std::min({NextMultiple(now, options_.watch_interval), stalled_at, overdue_at}),
+      [this] { Watch(); });
+}
+
+MonotonicTime ShardLoop::StepDownWhenStalled(MonotonicTime now) {
+  const Duration left = options_.stall_max - services_.log->stalled_for();
+  if (left >= Duration(0)) return now + left + options_.timer_slack;
+  ForEach([now](replica::Replica& replica) {
+    if (replica.raft().role() == raft::Role::kPrimary) replica.StepDown(now);
+  });
+  return kForever;
+}
+
+// A primary whose disk is full would refuse what another may still take.
+void ShardLoop::HandOverWhenFull(MonotonicTime now) {
+  if (OwnRoom() == storage::DiskRoom::kEnough) return;
+  if (handed_over_at_ != kNever && now - handed_over_at_ < options_.stall_max) return;
+  handed_over_at_ = now;
+  ForEach([this, now](replica::Replica& replica) {
+    replica.HandOver([this](NodeId node) { return RoomOf(node) == storage::DiskRoom::kEnough; },
+                     now);
+  });
+}
+
+// To ask for the deadline after each event would cost more than one tick for all of them.
+void ShardLoop::Activate(Slot* slot) {
+  NoteActivity();
+  const Timer before = std::exchange(slot->timer, Timer::kAfterEvent);
+  if (before == Timer::kQuiesced) ++active_;
+  if (before != Timer::kAfterEvent) TickAfter(slot, Now());
+}
+
+void ShardLoop::ActivateAll() {
+  for (Slot& slot : slots_) {
+    if (slot.replica != nullptr) Activate(&slot);
+  }
+}
+
+// Steps count from the loop's start: nodes on one machine must not campaign in step.
+void ShardLoop::TickAfter(Slot* slot, MonotonicTime deadline) {
+  const Duration phase = made_at_.time_since_epoch();
+  const MonotonicTime when = NextMultiple(deadline - phase, options_.timer_slack) + phase;
+  if (slot->tick_at <= when) return;
+  slot->tick_at = when;
+  const auto [due, is_first] = due_.try_emplace(when);
+  due->second.push_back(slot);
+  if (is_first) services_.loop->RunAt(when, [this, when] { TickDue(when); });
+}
+
+void ShardLoop::TickDue(MonotonicTime when) {
+  if (stopped_) return;
+  const MonotonicTime now = Now();
+  turned_at_.store(now, std::memory_order_relaxed);
+  const auto due = due_.extract(when);
+  for (Slot* slot : due.mapped()) {
+    if (slot->tick_at == when) Tick(slot, now);
+  }
+}
+
+void ShardLoop::Tick(Slot* slot, MonotonicTime now) {
+  NoteActivity();
+  slot->tick_at = kForever;
+  slot->timer = Timer::kDeadline;
+  if (slot->replica != nullptr) {
+    Refresh(slot);
+    slot->replica->Tick(now);
+  }
+  if (slot->timer == Timer::kAfterEvent) return;  // It has asked for a turn.
+  if (slot->replica == nullptr || CanQuiesce(*slot->replica, now)) {
+    slot->timer = Timer::kQuiesced;
+    --active_;
+  } else {
+    TickAfter(slot, std::max(now, slot->replica->NextDeadline(now)));
+  }
+}
+
+void ShardLoop::WakeAt(replica::Replica* replica, MonotonicTime when, MonotonicTime now) {
+  Slot* slot = SlotOf(*replica);
+  if (stopped_ || slot == nullptr) return;
+  Activate(slot);
+  // What is later than the next tick is seen by a tick.
+  if (slot->wake_at <= when || when > now + options_.timer_slack) return;
+  slot->wake_at = when;
+  services_.loop->RunAt(when, [this, slot, when] {
+    if (slot->wake_at == when) slot->wake_at = kForever;
+    if (stopped_ || slot->replica == nullptr) return;
+    Refresh(slot);
+    slot->replica->Tick(Now());
+  });
+}
+
+}  // namespace ringfort::node
