@@ -27,17 +27,18 @@ Status CheckSize(std::string_view what, std::size_t size, std::size_t limit) {
 }
 
 /// The first string, as bytes, behind all that begin with `prefix`; none when there is none.
-std::optional<std::string> BehindPrefix(std::string prefix) {
-  while (!prefix.empty() && static_cast<unsigned char>(prefix.back()) == 0xff) prefix.pop_back();
-  if (prefix.empty()) return std::nullopt;
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  return prefix;
+std::optional<std::string> BehindPrefix(std::string_view prefix) {
+  const std::size_t last = prefix.find_last_not_of('\xff');
+  if (last == std::string_view::npos) return std::nullopt;
+  std::string behind(prefix.substr(0, last + 1));
+  behind.back() = static_cast<char>(static_cast<unsigned char>(behind.back()) + 1);
+  return behind;
 }
 
 /// The first sort key behind `last` that may exist; none when it is the last of all.
 std::optional<std::string> NextSortKey(std::string last) {
   // Behind one of full length follows nothing that is longer, and one byte more would be refused.
-  if (last.size() >= limits::kSortKeyMax) return BehindPrefix(std::move(last));
+  if (last.size() >= limits::kSortKeyMax) return BehindPrefix(last);
   last.push_back('\0');
   return last;
 }
