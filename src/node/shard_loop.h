@@ -185,6 +185,7 @@ class ShardLoop final : public replica::Host {
     return services_.promised_until(node);
   }
   [[nodiscard]] bool IsDown(NodeId node) const override { return down_.contains(node); }
+  [[nodiscard]] bool IsUnreachable(NodeId node) const override;
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const override {
     return services_.room_of(node);
   }
@@ -280,8 +281,11 @@ class ShardLoop final : public replica::Host {
     MonotonicTime heartbeat_at = kNever;
     /// The newest connection to it that the replicas know of.
     env::DialNumber dial;
-    /// How many of the two are overdue, and have woken everybody.
-    int overdue = 0;
+    /// At the last look. Each wakes everybody when it becomes true.
+    bool is_heartbeat_overdue = false;
+    bool is_acknowledgement_overdue = false;
+    /// Shards may have quiesced without it: its next acknowledgement wakes everybody.
+    bool is_unreachable = false;
     /// Of the pass that is being sent; kept for its memory.
     std::vector<wire::ShardMessage> batch;
     std::size_t batch_bytes = 0;

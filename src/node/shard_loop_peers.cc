@@ -10,17 +10,16 @@ namespace ringfort::node {
 
 MonotonicTime ShardLoop::LookAtPeers(MonotonicTime now) {
   MonotonicTime next = kForever;
+  const auto look = [&](MonotonicTime heard_at, bool* is_overdue) {
+    const bool was_overdue = std::exchange(*is_overdue, IsOverdue(heard_at, now));
+    if (*is_overdue && !was_overdue) ActivateAll();
+    if (*is_overdue || heard_at == kNever) return;
+    next = std::min(next, heard_at + options_.peer_unheard_max + Duration(1));
+  };
   for (auto& [node, peer] : peers_) {
-    int overdue = 0;
-    for (const MonotonicTime heard_at : {peer.heartbeat_at, peer.acknowledged_at}) {
-      if (IsOverdue(heard_at, now)) {
-        ++overdue;
-      } else if (heard_at != kNever) {
-        next = std::min(next, heard_at + options_.peer_unheard_max + Duration(1));
-      }
-    }
-    if (overdue > peer.overdue) ActivateAll();
-    peer.overdue = overdue;
+    look(peer.heartbeat_at, &peer.is_heartbeat_overdue);
+    look(peer.acknowledged_at, &peer.is_acknowledgement_overdue);
+    if (IsOverdue(std::max(peer.acknowledged_at, made_at_), now)) peer.is_unreachable = true;
   }
   return next;
 }
@@ -56,6 +55,11 @@ bool ShardLoop::Hears(NodeId node, MonotonicTime Peer::*heard_at, MonotonicTime 
 bool ShardLoop::IsHeard(NodeId node) {
   inbox_.Read();
   return Hears(node, &Peer::acknowledged_at, Now());
+}
+
+bool ShardLoop::IsUnreachable(NodeId node) const {
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.is_unreachable;
 }
 
 // A snapshot for who is dead or frozen would hold its turn as long as the sender is patient.
@@ -127,11 +131,16 @@ void ShardLoop::OnUnlisted(NodeId from, const LedShards& unlisted) {
 
 void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, MonotonicTime at,
                                Acknowledged acknowledged) {
+  // A quiesced primary first learns until when the follower counted: CheckQuorum begins there.
+  for (const auto& [shard, term] : *acknowledged.named) {
+    if (Slot* const slot = SlotOf(shard)) Refresh(slot);
+  }
   Peer& peer = peers_[from.node];
   peer.identity = from;
   peer.acknowledged = std::move(acknowledged);
   peer.acknowledged_at = at;
   peer.acknowledged_as = ++heard_;
+  if (std::exchange(peer.is_unreachable, false)) ActivateAll();  // [liveness.unreachable]
   const LedShards& led = *peer.acknowledged.led;
   for (std::size_t i = 0; i < peer.acknowledged.named->size(); ++i) {
     const auto [shard, term] = (*peer.acknowledged.named)[i];
@@ -148,12 +157,10 @@ void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, MonotonicTime at,
 void ShardLoop::OnNodeDown(NodeId node) {
   const MonotonicTime now = Now();
   down_.insert(node);
+  ActivateAll();
+  // Its last heartbeats are told first, and never afterwards.
+  ForEach([&](replica::Replica& replica) { replica.OnNodeDown(node, now); });
   peers_[node].led.reset();
-  for (Slot& slot : slots_) {
-    if (slot.replica == nullptr) continue;
-    Activate(&slot);
-    slot.replica->OnNodeDown(node, now);
-  }
 }
 
 void ShardLoop::OnNodeConnected(NodeId node) {

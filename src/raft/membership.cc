@@ -144,7 +144,7 @@ void Raft::CountRounds(MonotonicTime now) {
   }
 }
 
-bool Raft::IsQuiesced() const {
+bool Raft::IsQuiesced(const std::function<bool(ReplicaId)>& is_unreachable) const {
   const LogIndex last = log_.last_index();
   if (commit_ != last || applied_ != last || durable_ != last || HasReady()) return false;
   if (role_ == Role::kFollower) {
@@ -154,10 +154,12 @@ bool Raft::IsQuiesced() const {
   if (!IsSteadyPrimary()) return false;
   return std::all_of(leading_.progress.begin(), leading_.progress.end(), [&](const auto& one) {
     const Progress& progress = one.second;
-    return !progress.connected ||
-           (progress.state == Progress::State::kReplicate && progress.counted &&
-            progress.match == last && progress.commit_known == commit_ && !progress.absent_as &&
-            !progress.wants_snapshot && progress.confirmation.round == 0);
+    if (!progress.connected) return true;
+    if (progress.absent_as || progress.confirmation.round != 0) return false;
+    const bool is_up_to_date = progress.KeepsUp() && progress.match == last &&
+                               progress.commit_known == commit_ && !progress.wants_snapshot;
+    return is_up_to_date ||
+           (progress.NeedsOnlyRetries() && is_unreachable != nullptr && is_unreachable(one.first));
   });
 }
 

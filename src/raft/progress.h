@@ -157,6 +157,11 @@ struct Progress {
   [[nodiscard]] bool KeepsUp() const { return connected && counted && state == State::kReplicate; }
   /// Nothing is sent to it until it answers, or the answer is overdue.
   [[nodiscard]] bool AwaitsProbe() const { return state == State::kProbe && probing; }
+  /// While it does not answer, ticks would only ask it again. Appends in flight must first become
+  /// overdue.
+  [[nodiscard]] bool NeedsOnlyRetries() const {
+    return state == State::kReplicate ? inflights.empty() : state != State::kQuarantined;
+  }
   /// It kept up, and what was sent to it may still arrive.
   [[nodiscard]] bool IsProbedBehindInflights() const {
     return connected && counted && state == State::kProbe && !inflights.empty();

@@ -263,8 +263,10 @@ class Raft {
   [[nodiscard]] ReplicaId BestSuccessor(
       const std::function<bool(const Member&)>& may_lead = nullptr) const;
   /// Nothing is under way and everybody who can be reached knows so: until something happens, no
-  /// message of this shard and no tick is needed [liveness.quiesce].
-  [[nodiscard]] bool IsQuiesced() const;
+  /// message of this shard and no tick is needed [liveness.quiesce]. Who gives
+  /// `is_unreachable` ticks again once such a follower can be reached [liveness.unreachable].
+  [[nodiscard]] bool IsQuiesced(
+      const std::function<bool(ReplicaId)>& is_unreachable = nullptr) const;
   /// Every member has the log up to here, synced and committed, so that it may be cut there. Never
   /// decreases.
   [[nodiscard]] LogIndex replicated_to_all() const { return replicated_to_all_; }

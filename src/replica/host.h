@@ -56,6 +56,9 @@ class Neighbours {
   [[nodiscard]] virtual MonotonicTime PromisedUntil(NodeId node) const = 0;
   /// Whether the node's process is known to be gone.
   [[nodiscard]] virtual bool IsDown(NodeId node) const = 0;
+  /// Whether the node has stopped acknowledging heartbeats. When that ends, each replica gets a
+  /// tick [liveness.unreachable].
+  [[nodiscard]] virtual bool IsUnreachable(NodeId node) const = 0;
   /// The room on the node's disks, as far as is known.
   [[nodiscard]] virtual storage::DiskRoom RoomOf(NodeId node) const = 0;
   /// The room on this node's own disk.

@@ -311,12 +311,17 @@ void Replica::FillCopy(proto::ShardCopy* copy, MonotonicTime now) const {
 }
 
 bool Replica::WaitsOnlyForRaft() const {
+  const bool sends = std::ranges::any_of(senders_, [this](const auto& sender) {
+    return sender.second->has_begun() || !host_->IsUnreachable(NodeOf(sender.first));
+  });
   return damage_.empty() && reads_.size() == 0 && stale_replicas_.empty() && !applying_in_pool_ &&
-         senders_.empty() && !IsReceiving();
+         !sends && !IsReceiving();
 }
 
 bool Replica::IsQuiesced() const {
-  return raft_.IsQuiesced() && WaitsOnlyForRaft() && writes_.empty() && after_sync_.empty();
+  const auto is_unreachable = [this](ReplicaId id) { return host_->IsUnreachable(NodeOf(id)); };
+  return raft_.IsQuiesced(is_unreachable) && WaitsOnlyForRaft() && writes_.empty() &&
+         after_sync_.empty();
 }
 
 MonotonicTime Replica::NextDeadline(MonotonicTime now) const {

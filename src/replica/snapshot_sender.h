@@ -69,6 +69,8 @@ class SnapshotSender {
   void OnAck(const proto::SnapshotMessage& message);
   void Turn();
 
+  /// False: it waits for a slot, and holds nothing.
+  [[nodiscard]] bool has_begun() const { return slot_ != nullptr; }
   /// What the follower has written, of all that it gets; 0 of 0 while the files are being made.
   [[nodiscard]] std::uint64_t sent_bytes() const { return snapshot_ == nullptr ? 0 : acked_; }
   [[nodiscard]] std::uint64_t total_bytes() const { return snapshot_ == nullptr ? 0 : total(); }

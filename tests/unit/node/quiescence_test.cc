@@ -89,6 +89,21 @@ TEST_F(QuiescedFollower, UnlistingEndsInAnElectionAtOnce) {
   EXPECT_GT(world_.Sent(RaftKind::kVoteRequest), 0);
 }
 
+// The run: the primary's loop hangs, pre-votes fail and pause for longer each time. It goes on, and
+// is killed.
+TEST_F(QuiescedFollower, APrimaryThatWasBackForAMomentIsReplacedAtOnce) {
+  Quiesce();
+  world_.shards().OnUnlisted(NodeId(2), *list_);
+  world_.Beat(2, LoneLoop::Nothing(), 3s);
+  world_.Sent(RaftKind::kVoteRequest);
+  while (world_.Sent(RaftKind::kVoteRequest) == 0) world_.Beat(2, LoneLoop::Nothing(), 50ms);
+  world_.loop().Pass(40ms);
+  world_.shards().OnHeartbeat(NodeId(2), world_.loop().Now(), list_, LoneLoop::Nothing());
+  world_.shards().OnNodeDown(NodeId(2));
+  world_.loop().Pass(60ms);
+  EXPECT_GT(world_.Sent(RaftKind::kVoteRequest), 0);
+}
+
 TEST_F(QuiescedFollower, UnlistingAnotherTermOrByAnotherNodeDoesNothing) {
   Quiesce();
   world_.shards().OnUnlisted(NodeId(2), *LoneLoop::List(Term(2)));
@@ -193,6 +208,24 @@ TEST_F(QuiescedPrimary, AnAcknowledgementThatNamesTheShardTakesAnOlderOneBack) {
   EXPECT_FALSE(world_.is_quiesced()) << "it is probed";
 }
 
+// The run: node 3 is off, and the loop of node 2 hangs for a moment. The primary knew nothing of
+// the acknowledgements since it had quiesced, and stepped down at once.
+TEST_F(QuiescedPrimary, OutlastsOneReportOfItsLastFollower) {
+  Acks(5s, {2});
+  world_.Ack(2, world_.loop().Now(), list_, list_->front().second);
+  world_.loop().Pass(300ms);
+  EXPECT_EQ(world_.raft().role(), raft::Role::kPrimary);
+}
+
+// As many signs of node 2 are overdue as before, but not the same one.
+TEST_F(QuiescedPrimary, StepsDownWhenHeartbeatsResumeJustAsAcknowledgementsAreOverdue) {
+  world_.Beat(2, LoneLoop::Nothing(), 50ms);
+  Acks(2s, {2});
+  world_.loop().Pass(ShardLoopOptions().peer_unheard_max - 50ms);
+  world_.Beat(2, LoneLoop::Nothing(), 1s);
+  EXPECT_NE(world_.raft().role(), raft::Role::kPrimary);
+}
+
 // An acknowledgement of a heartbeat of an earlier term, which listed that term: in the new one it
 // is nobody's promise, though the list is the same object.
 TEST_F(QuiescedPrimary, AnAcknowledgementOfAnEarlierTermIsNoPromise) {
@@ -226,17 +259,42 @@ TEST_F(QuiescedPrimary, ANewConnectionWakesItForOneProbe) {
   EXPECT_TRUE(world_.is_quiesced());
 }
 
-// [liveness.deadline]: node 3 is frozen. A tick every 20 ms would be 150 of them, with their turns.
+// [liveness.deadline]: node 3 answers heartbeats, and nothing else. A tick every 20 ms would be 150
+// of them, with their turns.
 TEST_F(QuiescedPrimary, SleepsBetweenTheProbesOfAFollowerThatDoesNotAnswer) {
   world_.shards().OnNodeConnected(NodeId(3));
-  Acks(1s, {2});
+  Acks(1s, {2, 3});
   world_.Sent(RaftKind::kAppendRequest);
   const std::uint64_t before = world_.shards().activity();
-  Acks(3s, {2});
+  Acks(3s, {2, 3});
   const int probes = world_.Sent(RaftKind::kAppendRequest);
   EXPECT_NEAR(probes, 3s / 160ms, 1);
   // For each: its tick, the begin and the end of its turn, and the tick after that.
   EXPECT_LE(world_.shards().activity() - before, 4 * (probes + 1));
+}
+
+// [liveness.unreachable]: node 3 is frozen, and goes on later with the same connections.
+TEST_F(QuiescedPrimary, AnUnreachableFollowerIsProbedOnlyOnceItIsBack) {
+  world_.shards().OnNodeConnected(NodeId(3));
+  Acks(1s, {2});
+  world_.Sent(RaftKind::kAppendRequest);
+  const std::uint64_t before = world_.shards().activity();
+  Acks(60s, {2});
+  EXPECT_EQ(world_.Sent(RaftKind::kAppendRequest), 0);
+  EXPECT_EQ(world_.shards().activity(), before);
+  Acks(50ms, {2, 3});
+  EXPECT_EQ(world_.Sent(RaftKind::kAppendRequest), 1);
+  EXPECT_FALSE(world_.is_quiesced());
+}
+
+// This node was started while the machine of node 3 was off.
+TEST(QuiescedNode, APeerThatHasNeverAnsweredIsUnreachable) {
+  LoneLoop world;
+  world.Lead();
+  world.loop().Pass(1s);
+  EXPECT_TRUE(world.shards().IsUnreachable(NodeId(3)));
+  world.Ack(3, world.loop().Now(), LoneLoop::Nothing());
+  EXPECT_FALSE(world.shards().IsUnreachable(NodeId(3)));
 }
 
 TEST_F(QuiescedPrimary, AnswersAWriteAtItsDeadlineBetweenTwoProbes) {

@@ -125,6 +125,8 @@ class LoneReplica final : public Host {
   int damages = 0;
   /// Exports take as long as the test wants.
   bool hold_exports = false;
+  /// This node acknowledges no heartbeat.
+  std::optional<NodeId> unreachable;
   /// What is known of the nodes' disks; enough where nothing is.
   std::map<NodeId, storage::DiskRoom> rooms;
   /// What was sent that is no Raft message; to node 0: to all.
@@ -154,6 +156,7 @@ class LoneReplica final : public Host {
   }
   [[nodiscard]] MonotonicTime PromisedUntil(NodeId node) const override;
   [[nodiscard]] bool IsDown(NodeId) const override { return false; }
+  [[nodiscard]] bool IsUnreachable(NodeId node) const override { return node == unreachable; }
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const override {
     const auto found = rooms.find(node);
     return found == rooms.end() ? storage::DiskRoom::kEnough : found->second;

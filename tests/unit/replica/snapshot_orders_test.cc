@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include "tests/unit/replica/lone_replica.h"
 
@@ -179,6 +180,21 @@ TEST_F(SnapshotOrders, WaitsForItsTurnWithoutAnExport) {
   EXPECT_EQ(primary_.snapshot_slots.Take(), nullptr);
   ExportAndRefuse();
   EXPECT_NE(primary_.snapshot_slots.Take(), nullptr) << "it is over";
+}
+
+// [liveness.unreachable]
+TEST_F(SnapshotOrders, NeedsNoTickWhileItWaitsForAnUnreachableNode) {
+  std::vector slots = {primary_.snapshot_slots.Take(), primary_.snapshot_slots.Take()};
+  Write(3);
+  CompactUnderPressure();
+  Pass(1s);
+  EXPECT_FALSE(primary_.replica().IsQuiesced()) << "a tick looks for a free slot";
+  primary_.unreachable = NodeId(3);
+  EXPECT_TRUE(primary_.replica().IsQuiesced());
+  slots.clear();
+  Pass(40ms);
+  ASSERT_EQ(primary_.exports(), 1U);
+  EXPECT_FALSE(primary_.replica().IsQuiesced()) << "it must give up, and free its slot";
 }
 
 // Run: the export reads 20 GiB for 100 s, the log's budget is used up in the first 10, and what the
