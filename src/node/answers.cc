@@ -53,13 +53,15 @@ std::uint64_t DigestOf(const replica::Replica& replica) {
 /// What one loop knows.
 struct Part {
   proto::NodeStatus replicas;
-  /// Of BusiestOf, in place of `replicas`: by their load.
+  /// Of AddIfBusy, in place of `replicas`: by their load.
   std::multimap<std::uint64_t, proto::ReplicaStatus, std::greater<>> busiest;
   std::uint64_t digest = 0;
   /// What the newest entries of their logs take in memory.
   std::uint64_t log_bytes = 0;
   std::uint64_t quiesced = 0;
   std::vector<ShardId> caught_up;
+  /// Of the hot keys in `replicas`.
+  std::size_t key_bytes = 0;
 
   void Add(const replica::Replica& replica) {
     if (replica.raft().HasCaughtUp()) caught_up.push_back(replica.shard());
@@ -67,39 +69,25 @@ struct Part {
     log_bytes += replica.raft().log().cached_bytes();
     quiesced += replica.IsQuiesced() ? 1 : 0;
   }
-};
 
-Part ReplicasOf(ShardLoop& loop, ShardId meta_shard, std::size_t key_bytes) {
-  Part part;
-  loop.ForEach([&](replica::Replica& replica) {
-    part.Add(replica);
-    const bool is_meta = replica.shard() == meta_shard;
-    replica.FillStatus(
-        is_meta ? part.replicas.mutable_meta_replica() : part.replicas.add_replicas(), loop.Now(),
-        &key_bytes);
-  });
-  return part;
-}
-
-/// Those that lead and cost most, and a digest of all.
-Part BusiestOf(ShardLoop& loop, std::size_t count) {
-  Part part;
-  std::vector<std::pair<std::uint64_t, replica::Replica*>> leading;
-  loop.ForEach([&](replica::Replica& replica) {
-    part.Add(replica);
-    if (replica.raft().role() != raft::Role::kPrimary) return;
-    const std::uint64_t load = replica.Load(loop.Now());
-    if (load > 0) leading.emplace_back(load, &replica);
-  });
-  std::ranges::sort(leading, std::greater(), &std::pair<std::uint64_t, replica::Replica*>::first);
-  if (leading.size() > count) leading.resize(count);
-  std::size_t no_keys = 0;
-  for (const auto& [load, replica] : leading) {
-    replica->FillStatus(&part.busiest.emplace(load, proto::ReplicaStatus())->second, loop.Now(),
-                        &no_keys);
+  void AddStatus(replica::Replica& replica, bool is_meta, std::size_t key_bytes_max,
+                 MonotonicTime now) {
+    std::size_t left = key_bytes_max - key_bytes;
+    replica.FillStatus(is_meta ? replicas.mutable_meta_replica() : replicas.add_replicas(), now,
+                       &left);
+    key_bytes = key_bytes_max - left;
   }
-  return part;
-}
+
+  /// Keeps the `count` primaries that cost most; `count` is above 0.
+  void AddIfBusy(replica::Replica& replica, std::size_t count, MonotonicTime now) {
+    if (replica.raft().role() != raft::Role::kPrimary) return;
+    const std::uint64_t load = replica.Load(now);
+    if (load <= (busiest.size() < count ? 0 : busiest.rbegin()->first)) return;
+    std::size_t no_keys = 0;
+    replica.FillStatus(&busiest.emplace(load, proto::ReplicaStatus())->second, now, &no_keys);
+    if (busiest.size() > count) busiest.erase(std::prev(busiest.end()));
+  }
+};
 
 void AddBusiest(const std::vector<Part>& parts, std::size_t count, proto::NodeStatus* status) {
   decltype(Part::busiest) all;
@@ -153,19 +141,25 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
     const LoopSet& loops = replicas_.loops();
     const std::size_t key_bytes = asked.hot_keys() ? kHotKeyBytesMax / loops.size() : 0;
     const std::string waited_for = waiting_for_.Get();
-    Gather<Part>(
+    GatherReplicas<Part>(
         services_.loops.front(), loops.all(),
-        [meta = loops.meta_shard(), key_bytes, busiest = asked.busiest()](ShardLoop& loop) {
-          return busiest > 0 ? BusiestOf(loop, busiest) : ReplicasOf(loop, meta, key_bytes);
+        [meta = loops.meta_shard(), key_bytes, busiest = asked.busiest()](
+            ShardLoop& loop, replica::Replica& replica, Part* part) {
+          part->Add(replica);
+          if (busiest > 0) return part->AddIfBusy(replica, busiest, loop.Now());
+          part->AddStatus(replica, replica.shard() == meta, key_bytes, loop.Now());
         },
-        [this, asked, now, waited_for, reply](const std::vector<Part>& parts) {
+        [this, asked, now, waited_for, reply](std::vector<Part> parts) {
           proto::NodeStatus replicas;
           std::uint64_t digest = 0;
           std::uint64_t log_bytes = 0;
           std::uint64_t quiesced = 0;
           AddBusiest(parts, asked.busiest(), &replicas);
-          for (const Part& part : parts) {
-            replicas.MergeFrom(part.replicas);
+          for (Part& part : parts) {
+            for (auto& one : *part.replicas.mutable_replicas())
+              *replicas.add_replicas() = std::move(one);
+            if (part.replicas.has_meta_replica())
+              *replicas.mutable_meta_replica() = part.replicas.meta_replica();
             digest += part.digest;
             log_bytes += part.log_bytes;
             quiesced += part.quiesced;

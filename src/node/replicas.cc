@@ -153,14 +153,10 @@ void Replicas::Stop() {
 
 void Replicas::Collect(std::function<void(LogCompactor::Shards)> then) {
   using Shards = LogCompactor::Shards;
-  Gather<Shards>(
+  GatherReplicas<Shards>(
       services_->loops.front(), loops_.all(),
-      [](ShardLoop& loop) {
-        Shards shards;
-        loop.ForEach([&](const replica::Replica& replica) {
-          shards.push_back({replica.shard(), replica.data(), &loop});
-        });
-        return shards;
+      [](ShardLoop& loop, const replica::Replica& replica, Shards* shards) {
+        shards->push_back({replica.shard(), replica.data(), &loop});
       },
       [then = std::move(then)](std::vector<Shards> found) {
         Shards all;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/check.h"
 #include "node/gather.h"
 
 namespace ringfort::node {
@@ -34,30 +35,27 @@ void Reporter::Answer(NodeId primary, const proto::MetaHeartbeat& heartbeat,
   looking_ = true;
   looked_at_ = now;
   activity_ = activity;
-  Gather<Look>(control_, loops_, LookAt,
-               [this, adds, send = std::move(send)](std::vector<Look> looks) {
-                 looking_ = false;
-                 Look all;
-                 for (Look& look : looks) all.Add(std::move(look));
-                 send(Compare(std::move(all), adds));
-               });
+  GatherReplicas<Look>(control_, loops_, LookAt,
+                       [this, adds, send = std::move(send)](std::vector<Look> looks) {
+                         looking_ = false;
+                         Look all;
+                         for (Look& look : looks) all.Add(std::move(look));
+                         send(Compare(std::move(all), adds));
+                       });
 }
 
-Reporter::Look Reporter::LookAt(ShardLoop& loop) {
-  Look look;
+void Reporter::LookAt(ShardLoop& loop, replica::Replica& replica, Look* look) {
   const MonotonicTime now = loop.Now();
-  loop.ForEach([&](replica::Replica& replica) {
-    replica.NoticeDamage();
-    replica.NoticeEnds(now);
-    ++look.replicas;
-    look.data_bytes += replica.DataBytes(now);
-    look.load_ns += replica.Load(now);
-    if (replica.AppliesLate() || !replica.IsSettled()) look.ready = false;
-    if (replica.raft().role() == raft::Role::kPrimary) {
-      replica.FillReport(&look.led[replica.shard()], now);
-    }
-  });
-  return look;
+  replica.NoticeDamage();
+  replica.NoticeEnds(now);
+  ++look->replicas;
+  look->data_bytes += replica.DataBytes(now);
+  look->load_ns += replica.Load(now);
+  if (replica.AppliesLate() || !replica.IsSettled()) look->ready = false;
+  if (replica.raft().role() != raft::Role::kPrimary) return;
+  proto::LedReport led;
+  replica.FillReport(&led, now);
+  look->led.emplace(replica.shard(), led.SerializeAsString());
 }
 
 void Reporter::Look::Add(Look other) {
@@ -84,17 +82,15 @@ proto::NodeReport Reporter::Compare(Look look, bool adds) {
   totals_ = static_cast<const Totals&>(look);
   proto::NodeReport report = NextReport(adds);
   if (!adds) said_.clear();
-  std::map<ShardId, std::string> says;
-  for (auto& [shard, led] : look.led) {
-    std::string bytes = led.SerializeAsString();
+  for (const auto& [shard, bytes] : look.led) {
     const auto before = said_.find(shard);
-    if (before == said_.end() || before->second != bytes) *report.add_led() = std::move(led);
-    says.emplace(shard, std::move(bytes));
+    if (before != said_.end() && before->second == bytes) continue;
+    RF_CHECK(report.add_led()->ParseFromString(bytes));
   }
   for (const auto& [shard, bytes] : said_) {
-    if (!says.contains(shard)) report.add_no_longer_led(shard.value());
+    if (!look.led.contains(shard)) report.add_no_longer_led(shard.value());
   }
-  said_ = std::move(says);
+  said_ = std::move(look.led);
   return report;
 }
 

@@ -36,11 +36,12 @@ class Reporter {
     bool ready = true;
   };
   struct Look : Totals {
-    std::map<ShardId, proto::LedReport> led;
+    /// Bytes of a LedReport.
+    std::map<ShardId, std::string> led;
 
     void Add(Look other);
   };
-  static Look LookAt(ShardLoop& loop);
+  static void LookAt(ShardLoop& loop, replica::Replica& replica, Look* look);
   /// The next one, without shards.
   proto::NodeReport NextReport(bool adds);
   proto::NodeReport Compare(Look look, bool adds);

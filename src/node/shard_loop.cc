@@ -88,7 +88,28 @@ replica::Replica* ShardLoop::Find(ShardId shard) {
 }
 
 void ShardLoop::ForEach(const std::function<void(replica::Replica&)>& visit) {
-  for (Slot& slot : slots_) {
+  Visit(0, slots_.size(), visit);
+}
+
+void ShardLoop::ForEachInSlices(std::function<void(replica::Replica&)> visit, env::Task done) {
+  VisitSlice({std::move(visit), std::move(done), Now()});
+}
+
+void ShardLoop::VisitSlice(Walk walk) {
+  // A loop that is stopped runs only a few more tasks.
+  const Duration passed =
+      stopped_ ? options_.walk_max : std::min(Now() - walk.began, options_.walk_max);
+  const auto due = static_cast<std::size_t>(passed * std::ssize(slots_) / options_.walk_max);
+  const std::size_t end = std::clamp(walk.next + options_.slice_replicas, due, slots_.size());
+  Visit(std::exchange(walk.next, end), end, walk.visit);
+  if (end == slots_.size()) return walk.done();
+  services_.loop->Post([this, walk = std::move(walk)]() mutable { VisitSlice(std::move(walk)); });
+}
+
+void ShardLoop::Visit(std::size_t begin, std::size_t end,
+                      const std::function<void(replica::Replica&)>& visit) {
+  for (std::size_t i = begin; i < end; ++i) {
+    Slot& slot = slots_[i];
     if (slot.replica == nullptr) continue;
     Refresh(&slot);
     visit(*slot.replica);

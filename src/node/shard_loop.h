@@ -56,6 +56,10 @@ struct ShardLoopOptions {
   std::size_t message_bytes_max = std::size_t{4} << 20;
   /// A peer that is not heard of for so long wakes all shards: they have their own timers.
   Duration peer_unheard_max = std::chrono::milliseconds(500);
+  /// ForEachInSlices visits so many replicas in a task, at least 1; more where it would else take
+  /// longer than `walk_max`.
+  std::size_t slice_replicas = 32;
+  Duration walk_max = std::chrono::milliseconds(150);
 };
 
 /// What heartbeats tell is kept once for each peer, and given to a replica when it has something to
@@ -138,6 +142,9 @@ class ShardLoop final : public replica::Host {
   /// With all that heartbeats told up to now. Null: there is none.
   [[nodiscard]] replica::Replica* Find(ShardId shard);
   void ForEach(const std::function<void(replica::Replica&)>& visit);
+  /// The same with other tasks in between (decision 0054); then `done`, perhaps inside the call.
+  /// Each shard is visited at most once. A replica that comes or goes meanwhile may be left out.
+  void ForEachInSlices(std::function<void(replica::Replica&)> visit, env::Task done);
   /// Gives a turn now to all who have asked for one. Not during a turn.
   void RunReadyPass();
 
@@ -291,7 +298,19 @@ class ShardLoop final : public replica::Host {
     std::size_t batch_bytes = 0;
     bool takes_commands = true;
   };
+  /// A ForEachInSlices that is under way.
+  struct Walk {
+    std::function<void(replica::Replica&)> visit;
+    env::Task done;
+    MonotonicTime began;
+    /// In slots_.
+    std::size_t next = 0;
+  };
 
+  void VisitSlice(Walk walk);
+  /// Of slots_[begin, end).
+  void Visit(std::size_t begin, std::size_t end,
+             const std::function<void(replica::Replica&)>& visit);
   /// Null: the shard has no replica here.
   Slot* SlotOf(ShardId shard);
   /// Null when it was removed.

@@ -38,7 +38,7 @@ bool DamageMarks::Add(const std::string& family, const std::string& why) const {
 }
 
 Status DamageMarks::Met(const std::string& family) const {
-  if (!any_met_.load(std::memory_order_acquire)) return {};
+  if (!any_met()) return {};
   const std::lock_guard lock(mutex_);
   const auto found = met_.find(family);
   return found == met_.end() ? Status() : StatusOf(family, found->second);

@@ -32,6 +32,8 @@ class DamageMarks : public rocksdb::EventListener {
   [[nodiscard]] Status Of(const std::string& family) const;
   /// Ok, or kCorruption: a compaction of this process met the damage. Never waits for the disk.
   [[nodiscard]] Status Met(const std::string& family) const;
+  /// False: Met is ok for every column family.
+  [[nodiscard]] bool any_met() const { return any_met_.load(std::memory_order_acquire); }
   /// It was dropped.
   void Remove(const std::string& family);
 

@@ -78,7 +78,9 @@ class RocksShard final : public storage::ShardData,
   /// The same, or kDeadlineExceeded at `end`: then it goes on without the caller.
   Status FlushUntil(std::chrono::steady_clock::time_point end);
   [[nodiscard]] Status damage() const override {
-    return place_.damage.ok() ? place_.marks->Met(place_.family->GetName()) : place_.damage;
+    // Each tick asks, and the name is two cache misses away.
+    if (!place_.damage.ok() || !place_.marks->any_met()) return place_.damage;
+    return place_.marks->Met(place_.family->GetName());
   }
   [[nodiscard]] std::uint64_t size_bytes() const override;
   [[nodiscard]] ShardTime next_end() const override { return next_end_; }

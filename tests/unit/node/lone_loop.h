@@ -2,6 +2,7 @@
 // clock, and what other nodes say, by messages and by heartbeats.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,19 +25,34 @@ class LoneLoop {
   static ReplicaId MemberOn(std::uint32_t node) { return ReplicaId(node + 10); }
 
   explicit LoneLoop(std::uint32_t voters = 3) : voters_(voters) {
+    MakeShardLoop();
+    Add(kShard);
+    shards_->Start();
+  }
+  ~LoneLoop() { shards_->Stop(); }
+
+  /// A further replica, with the same members. The other functions are about kShard.
+  void Add(ShardId shard) {
+    const storage::ShardStore::Name name{shard, storage::Generation(1)};
     raft::LogBase base;
-    for (std::uint32_t node = 1; node <= voters; ++node) {
+    for (std::uint32_t node = 1; node <= voters_; ++node) {
       base.members.voters.push_back({MemberOn(node), NodeId(node), Peer(node).incarnation});
     }
     storage::LogUpdate creation;
-    creation.shard = kShard;
+    creation.shard = shard;
     creation.base = base;
-    creation.generation = storage::Generation(1);
+    creation.generation = name.generation;
     log_.Append({creation}, [](const Status&) {});
-    RF_CHECK(log_.Sync().ok() && store_.Create({kName}).ok());
-    Start(base);
+    RF_CHECK(log_.Sync().ok() && store_.Create({name}).ok());
+    auto data = store_.Open(name).value();
+    raft::Restored restored;
+    restored.hard_state.self = MemberOn(1);
+    restored.base = base;
+    shards_->Add(std::make_shared<replica::Replica>(
+        replica::ReplicaOptions(), shard, MemberOn(1), name.generation, restored, data,
+        replica::StateMachine::Load(data).value(), &log_, &store_, &cells_[shard], shards_.get(),
+        Random(1)));
   }
-  ~LoneLoop() { shards_->Stop(); }
 
   [[nodiscard]] HandLoop& loop() { return loop_; }
   [[nodiscard]] NotingTransport& transport() { return transport_; }
@@ -127,9 +143,7 @@ class LoneLoop {
   [[nodiscard]] int questions() const { return questions_; }
 
  private:
-  static constexpr storage::ShardStore::Name kName{kShard, storage::Generation(1)};
-
-  void Start(const raft::LogBase& base) {
+  void MakeShardLoop() {
     ShardLoop::Services services;
     services.self = NodeId(1);
     services.loop = &loop_;
@@ -150,15 +164,6 @@ class LoneLoop {
     services.feature_level = [] { return FeatureLevel(); };
     services.on_fatal = [](const Status& status) { RF_CHECK(false) << status.message(); };
     shards_ = std::make_unique<ShardLoop>(ShardLoopOptions(), services);
-    auto data = store_.Open(kName).value();
-    raft::Restored restored;
-    restored.hard_state.self = MemberOn(1);
-    restored.base = base;
-    shards_->Add(std::make_shared<replica::Replica>(
-        replica::ReplicaOptions(), kShard, MemberOn(1), kName.generation, restored, data,
-        replica::StateMachine::Load(data).value(), &log_, &store_, &cell_, shards_.get(),
-        Random(1)));
-    shards_->Start();
   }
 
   const std::uint32_t voters_;
@@ -168,7 +173,7 @@ class LoneLoop {
                             .now = [this] { return loop_.Now(); }}};
   HandLoop loop_;
   NotingTransport transport_;
-  replica::LivenessCell cell_;
+  std::map<ShardId, replica::LivenessCell> cells_;
   std::vector<std::string> removed_;
   int questions_ = 0;
   std::unique_ptr<ShardLoop> shards_;
