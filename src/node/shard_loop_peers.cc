@@ -123,10 +123,10 @@ void ShardLoop::OnHeartbeat(NodeId from, MonotonicTime at, LedShardsPtr led, Led
 
 void ShardLoop::OnUnlisted(NodeId from, const LedShards& unlisted) {
   const MonotonicTime now = Now();
-  peers_[from].led.reset();  // What it listed before is no sign of life any more.
   for (const auto& [shard, term] : unlisted) {
     if (replica::Replica* replica = Find(shard)) replica->OnUnlisted(from, term, now);
   }
+  peers_[from].led.reset();  // What it listed before is no sign of life any more.
 }
 
 void ShardLoop::OnAcknowledged(const env::PeerIdentity& from, MonotonicTime at,

@@ -403,7 +403,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::optional<LogIndex> data_bytes_at_;
   MonotonicTime data_bytes_until_ = kNever;
   /// Why the last order was refused; empty when it was not.
-  std::string refused_order_;
+  std::string refused_order_;  ///< UTF-8, as a report needs: it quotes no peer.
   /// To whom the role was handed over since this replica led last: a hint for clients.
   ReplicaId handed_to_;
 

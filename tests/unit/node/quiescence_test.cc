@@ -89,17 +89,28 @@ TEST_F(QuiescedFollower, UnlistingEndsInAnElectionAtOnce) {
   EXPECT_GT(world_.Sent(RaftKind::kVoteRequest), 0);
 }
 
-// The run: the primary's loop hangs, pre-votes fail and pause for longer each time. It goes on, and
-// is killed.
-TEST_F(QuiescedFollower, APrimaryThatWasBackForAMomentIsReplacedAtOnce) {
-  Quiesce();
-  world_.shards().OnUnlisted(NodeId(2), *list_);
-  world_.Beat(2, LoneLoop::Nothing(), 3s);
-  world_.Sent(RaftKind::kVoteRequest);
-  while (world_.Sent(RaftKind::kVoteRequest) == 0) world_.Beat(2, LoneLoop::Nothing(), 50ms);
-  world_.loop().Pass(40ms);
-  world_.shards().OnHeartbeat(NodeId(2), world_.loop().Now(), list_, LoneLoop::Nothing());
+/// The primary's loop hung, and pre-votes failed and paused for longer each time. Now it goes on.
+class PrimaryWasBackForAMoment : public QuiescedFollower {
+ protected:
+  void SetUp() override {
+    Quiesce();
+    world_.shards().OnUnlisted(NodeId(2), *list_);
+    world_.Beat(2, LoneLoop::Nothing(), 3s);
+    world_.Sent(RaftKind::kVoteRequest);
+    while (world_.Sent(RaftKind::kVoteRequest) == 0) world_.Beat(2, LoneLoop::Nothing(), 50ms);
+    world_.loop().Pass(40ms);
+    world_.shards().OnHeartbeat(NodeId(2), world_.loop().Now(), list_, LoneLoop::Nothing());
+  }
+};
+
+TEST_F(PrimaryWasBackForAMoment, IsReplacedAtOnceWhenItIsKilled) {
   world_.shards().OnNodeDown(NodeId(2));
+  world_.loop().Pass(60ms);
+  EXPECT_GT(world_.Sent(RaftKind::kVoteRequest), 0);
+}
+
+TEST_F(PrimaryWasBackForAMoment, IsReplacedAtOnceWhenItHangsAgain) {
+  world_.shards().OnUnlisted(NodeId(2), *list_);
   world_.loop().Pass(60ms);
   EXPECT_GT(world_.Sent(RaftKind::kVoteRequest), 0);
 }
