@@ -224,6 +224,12 @@ void ShardLoop::SendMessages() {
     peer->batch_bytes = 0;
   };
   for (replica::Effects::Outgoing& outgoing : effects_.messages) {
+    // Who cannot sync its own vote would only keep the voters from electing another
+    // [liveness.stalled-disk].
+    if (std::holds_alternative<raft::VoteRequest>(outgoing.message.body) &&
+        services_.log->stalled_for() > options_.stall_max) {
+      continue;
+    }
     Peer& peer = peers_[outgoing.to];
     if (peer.batch.empty()) peer.takes_commands = TakesCommands(outgoing.to);
     if (!peer.takes_commands && !LeaveOutCommands(&outgoing.message)) continue;

@@ -30,7 +30,8 @@ void ShardLoop::Watch() {
 
 MonotonicTime ShardLoop::StepDownWhenStalled(MonotonicTime now) {
   const Duration left = options_.stall_max - services_.log->stalled_for();
-  if (left >= Duration(0)) return now + left + options_.timer_slack;
+  // Without slack: no append shall follow the heartbeat that unlists the shard.
+  if (left >= Duration(0)) return now + left + std::chrono::microseconds(1);
   ForEach([now](replica::Replica& replica) {
     if (replica.raft().role() == raft::Role::kPrimary) replica.StepDown(now);
   });

@@ -63,6 +63,9 @@ class LoneLoop {
   [[nodiscard]] bool is_quiesced() const { return shards_->quiesced() == 1; }
   [[nodiscard]] const std::vector<std::string>& removed() const { return removed_; }
 
+  /// No write to the log ends any more.
+  void StallDisk() { is_disk_stalled_ = true; }
+
   void Hear(std::uint32_t from, Term term, raft::Body body) {
     shards_->Deliver(Peer(from), {{kShard, {MemberOn(from), MemberOn(1), term, std::move(body)}}});
     loop_.RunTasks();
@@ -167,9 +170,13 @@ class LoneLoop {
   }
 
   const std::uint32_t voters_;
+  bool is_disk_stalled_ = false;
   sim::MemoryShardStore store_;
   sim::MemoryLogStore log_{{.relaxed = false,
-                            .when_written = [this](env::Task task) { loop_.Post(std::move(task)); },
+                            .when_written =
+                                [this](env::Task task) {
+                                  if (!is_disk_stalled_) loop_.Post(std::move(task));
+                                },
                             .now = [this] { return loop_.Now(); }}};
   HandLoop loop_;
   NotingTransport transport_;

@@ -321,6 +321,38 @@ TEST_F(QuiescedPrimary, AnswersAWriteAtItsDeadlineBetweenTwoProbes) {
   EXPECT_TRUE(*is_answered);
 }
 
+/// Its log write has waited for as long as it may [liveness.stalled-disk].
+class PrimaryOnAStalledDisk : public QuiescedPrimary {
+ protected:
+  void SetUp() override {
+    QuiescedPrimary::SetUp();
+    world_.loop().Pass(7ms);  // Between two regular looks at the disk.
+    world_.StallDisk();
+    replica::Request write;
+    write.body.mutable_verify_shard();
+    write.deadline = world_.loop().Now() + 1min;
+    write.reply = [](const proto::Response&) {};
+    world_.replica().Submit(std::move(write));
+    Acks(ShardLoopOptions().stall_max, {2, 3});
+    ASSERT_EQ(world_.raft().role(), raft::Role::kPrimary);
+  }
+};
+
+// The run: a heartbeat unlists the shard, and one more append makes its followers wait for a whole
+// election timeout.
+TEST_F(PrimaryOnAStalledDisk, StepsDownAsSoonAsItMayBeUnlisted) {
+  world_.loop().Pass(1us);
+  EXPECT_NE(world_.raft().role(), raft::Role::kPrimary);
+}
+
+// The run: it gets all votes but its own, again and again, and each time the voters wait anew.
+TEST_F(PrimaryOnAStalledDisk, AsksForNoVote) {
+  world_.Sent(RaftKind::kVoteRequest);
+  Acks(5s, {2, 3});
+  ASSERT_EQ(world_.raft().role(), raft::Role::kPreCandidate);
+  EXPECT_EQ(world_.Sent(RaftKind::kVoteRequest), 0);
+}
+
 // The link to node 3 was dialed anew, and this loop has yet to hear of it: what it sends now comes
 // after what was lost with the connection before, so it must not go.
 TEST_F(QuiescedPrimary, NothingIsSentOnAConnectionThatItDoesNotKnow) {
