@@ -118,8 +118,8 @@ class Cluster:
                 frozen.callback(os.kill, pid, signal.SIGCONT)
             yield
 
-    def Bench(self, *words):
-        return json.loads(Output([BIN / "ringfort-bench", *words, "--format=json"], env=self.env) or "{}")
+    def Bench(self, *words, programs=BIN):
+        return json.loads(Output([programs / "ringfort-bench", *words, "--format=json"], env=self.env) or "{}")
 
     def Ctl(self, *words):
         return json.loads(Output([BIN / "ringfortctl", *words, "--format=json"], env=self.env))

@@ -167,7 +167,7 @@ class BenchTest(unittest.TestCase):
     def test_paired(self):
         words = "paired --only=put-64 --rounds=1 --seconds=1 --format=json"
         rows = json.loads(Output([ROOT / "scripts/bench", *words.split(), f"--against={BIN}"]))["paired"]
-        self.assertEqual([(row["figure"], row["errors"]) for row in rows], [("per_second", 0), ("p99", 0), ("nodes_cpu", 0)])
+        self.assertEqual([(row["figure"], row["errors"]) for row in rows], [("per_second", 0), ("p99", 0), ("nodes_cpu", 0), ("client_cpu", 0)])
 
 
 if __name__ == "__main__":
