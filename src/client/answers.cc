@@ -16,7 +16,7 @@ bool IsOutcome(Code code) {
 
 }  // namespace
 
-void Engine::OnAnswer(Call* call, Result<proto::Response>&& answer) {
+void Engine::OnAnswer(Call* call, wire::Answer&& answer) {
   call->attempt_id = 0;
   Node* node = call->asked;
   if (call->trace != nullptr) NoteAttempt(call, answer.ok() ? &answer.value() : nullptr);
@@ -26,7 +26,7 @@ void Engine::OnAnswer(Call* call, Result<proto::Response>&& answer) {
     if (node->trust != Trust::kGood) return ScatterWaiting(node);
   } else {
     nodes_.Answered(node);
-    NoteSpeed(*call, *answer);
+    NoteSpeed(*call, answer);
     LeaveWindow(call);
     if (answer.value().has_error()) {
       OnError(call, answer.value().error());
@@ -37,23 +37,24 @@ void Engine::OnAnswer(Call* call, Result<proto::Response>&& answer) {
   ServeWaiting(node);
 }
 
-void Engine::NoteSpeed(const Call& call, const proto::Response& answer) {
+void Engine::NoteSpeed(const Call& call, const wire::Answer& answer) {
   if (call.charged == 0) return;
   Node* node = call.asked;
   const MonotonicTime now = loop_.Now();
-  if (answer.has_error() &&
-      answer.error().code() == static_cast<std::uint32_t>(Code::kOverloaded)) {
+  if (answer->has_error() &&
+      answer->error().code() == static_cast<std::uint32_t>(Code::kOverloaded)) {
     return node->window.Congested(call.asked_at, now);
   }
   if (!call.is_write && !call.is_change) {
     constexpr std::size_t kShare = 8;
-    node->answer_bytes = (node->answer_bytes * (kShare - 1) + answer.ByteSizeLong()) / kShare;
+    const std::size_t bytes = answer.point ? answer.point->payload_bytes : answer->ByteSizeLong();
+    node->answer_bytes = (node->answer_bytes * (kShare - 1) + bytes) / kShare;
     node->latency.Add(now - call.asked_at);
   }
   // Other errors, and the answer to a copy of a write, have not waited for the log as long.
   const bool is_logged =
       call.way() == Window::Way::kLog &&
-      (!answer.has_error() || IsOutcome(static_cast<Code>(answer.error().code())));
+      (!answer->has_error() || IsOutcome(static_cast<Code>(answer->error().code())));
   const bool is_first = call.unanswered_attempts == 0;
   node->window.Quick(call.charged, call.asked_at, now,
                      is_logged && is_first ? Window::Way::kLog : Window::Way::kNode);
@@ -103,7 +104,7 @@ void Engine::OnRefused(Call* call, const Status& why) {
   Ask(call);
 }
 
-void Engine::OnSuccess(Call* call, Result<proto::Response>&& answer) {
+void Engine::OnSuccess(Call* call, wire::Answer&& answer) {
   Node* node = call->asked;
   if (answer->has_map()) {
     const MapVersion before = routing_.map().version;

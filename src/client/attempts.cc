@@ -42,13 +42,39 @@ std::uint32_t MillisecondsLeft(Duration left) {
       std::clamp<std::int64_t>(ms, 1, std::numeric_limits<std::uint32_t>::max()));
 }
 
+/// Completes the request for the attempt that begins.
+wire::RequestView Stamp(Call* call, MapVersion map) {
+  const std::uint32_t timeout_ms = MillisecondsLeft(call->deadline - call->asked_at);
+  const Session* const session = call->session.get();
+  if (call->point != nullptr) {
+    wire::PointRequest& point = *call->point;
+    point.map_version = map.value();
+    point.shard = ShardId(call->request.shard());
+    point.timeout_ms = timeout_ms;
+    if (session != nullptr) {
+      point.put = {session->id, call->sequence, session->window.first_unanswered(),
+                   point.put->value};
+    }
+    return point;
+  }
+  call->request.set_map_version(map.value());
+  call->request.set_timeout_ms(timeout_ms);
+  if (call->trace != nullptr) *call->request.mutable_trace() = call->trace->context;
+  if (session != nullptr) {
+    proto::Write* write = call->request.mutable_write();
+    write->set_session(session->id.value());
+    write->set_sequence(call->sequence.value());
+    write->set_first_unanswered(session->window.first_unanswered().value());
+  }
+  return call->request;
+}
+
 /// A read may take long at a node that works: a scan over many dead entries, keys on a slow disk.
 /// After so many tries, a probe in each time limit shows whether the node does.
 constexpr std::uint32_t kTriesOfASlowRead = 2;
 
 bool IsSlowRead(const Call& call) {
-  return (call.request.has_get() || call.request.has_scan()) &&
-         call.unanswered_attempts >= kTriesOfASlowRead;
+  return call.reads_data() && call.unanswered_attempts >= kTriesOfASlowRead;
 }
 
 /// How many time limits a try has at a node that answers others meanwhile. Those of a slow read
@@ -251,22 +277,13 @@ void Engine::Send(Call* call, Node* node) {
   call->answers_before = node->answers;
   call->received_before = Nodes::ReceivedFrom(*node);
   call->timeouts = 0;
-  call->request.set_map_version(routing_.map().version.value());
-  call->request.set_timeout_ms(MillisecondsLeft(call->deadline - now));
-  if (call->trace != nullptr) *call->request.mutable_trace() = call->trace->context;
-  if (call->session != nullptr) {
-    proto::Write* write = call->request.mutable_write();
-    write->set_session(call->session->id.value());
-    write->set_sequence(call->sequence.value());
-    write->set_first_unanswered(call->session->window.first_unanswered().value());
-  }
   call->hedge_at = HedgeAt(*call);
   MonotonicTime alarm = std::min(call->deadline, call->hedge_at);
   if (call->target != Call::Target::kNode) alarm = std::min(alarm, now + AttemptTimeout(*call));
   wheel_.Set(&call->alarm, alarm);
-  call->attempt_id = nodes_.Send(
-      node, call->request,
-      [this, call](Result<proto::Response>&& answer) { OnAnswer(call, std::move(answer)); });
+  call->attempt_id =
+      nodes_.Send(node, Stamp(call, routing_.map().version),
+                  [this, call](wire::Answer&& answer) { OnAnswer(call, std::move(answer)); });
   if (IsSlowRead(*call)) nodes_.Doubt(node);
 }
 

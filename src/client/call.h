@@ -18,6 +18,7 @@
 #include "client/timer_wheel.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
+#include "wire/exchange.h"
 
 namespace ringfort::client {
 
@@ -28,7 +29,7 @@ struct Session;
 struct Call {
   /// A response without an error, or why there is none, with its effect (always kNotApplied for
   /// what is no write).
-  using Done = std::function<void(Result<proto::Response>&&)>;
+  using Done = std::function<void(wire::Answer&&)>;
   enum class Target : std::uint8_t {
     kPrimary,      ///< Of the request's shard.
     kAnyReplica,   ///< Of the request's shard.
@@ -49,6 +50,9 @@ struct Call {
   bool one_round = false;
   /// With body and shard; the rest is the engine's.
   proto::Request request;
+  /// Not null: it is sent in place of `request`, which has only the shard. Target kPrimary, no
+  /// trace.
+  std::unique_ptr<wire::OwnedPointRequest> point;
   /// Of its keys and values.
   std::size_t bytes = 0;
   /// kPrimary, kAnyReplica: when the node has enough on its way, fail by kOverloaded instead of
@@ -64,6 +68,14 @@ struct Call {
   Done done;
   /// It is for several keys that have nothing to do with each other.
   bool is_divisible = false;
+
+  [[nodiscard]] proto::Request::BodyCase body_case() const {
+    if (point == nullptr) return request.body_case();
+    return point->put ? proto::Request::kWrite : proto::Request::kGet;
+  }
+  [[nodiscard]] bool reads_data() const {
+    return body_case() == proto::Request::kGet || body_case() == proto::Request::kScan;
+  }
 
   /// Whether a divisible call is made again in smaller parts: one key, or their number, may be the
   /// cause.
@@ -149,8 +161,8 @@ struct Call {
     return target == Target::kPrimary || target == Target::kAnyReplica;
   }
   [[nodiscard]] Window::Way way() const {
-    return request.has_write() || request.has_open_session() ? Window::Way::kLog
-                                                             : Window::Way::kNode;
+    return body_case() == proto::Request::kWrite || request.has_open_session() ? Window::Way::kLog
+                                                                               : Window::Way::kNode;
   }
   /// What tells the caller most: that the other nodes do not lead is no cause.
   [[nodiscard]] const Status& trouble() const { return refusal.ok() ? last_error : refusal; }

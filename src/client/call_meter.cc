@@ -4,8 +4,8 @@
 
 namespace ringfort::client {
 
-CallMeter::Kind CallMeter::KindOf(const proto::Request& request) {
-  switch (request.body_case()) {
+CallMeter::Kind CallMeter::KindOf(proto::Request::BodyCase body) {
+  switch (body) {
     case proto::Request::kGet: return Kind::kGet;
     case proto::Request::kScan: return Kind::kScan;
     case proto::Request::kWrite: return Kind::kWrite;

@@ -16,7 +16,7 @@ namespace ringfort::client {
 class CallMeter {
  public:
   enum class Kind : std::uint8_t { kGet, kScan, kWrite, kOther };
-  static Kind KindOf(const proto::Request& request);
+  static Kind KindOf(proto::Request::BodyCase body);
   /// "get", "scan", "write", "other"
   static const char* NameOf(Kind kind);
 

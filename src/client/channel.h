@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
+#include "wire/exchange.h"
 
 namespace ringfort::client {
 
@@ -21,7 +22,7 @@ class Channel {
   /// An answer of the node (which may hold an error), or why there is none. Such a status says by
   /// its effect whether the node may have the request: kNotApplied when it certainly has not, else
   /// kUnknown; its message names the node's address.
-  using Done = std::function<void(Result<proto::Response>&&)>;
+  using Done = std::function<void(wire::Answer&&)>;
   /// Of one request of this channel; 0 is none.
   using RequestId = std::uint64_t;
 
@@ -29,7 +30,7 @@ class Channel {
 
   /// Sends the request, connecting first where needed. `done` is called once, never inside Send;
   /// until then, or until Cancel, the request stays where it is and as it is.
-  virtual RequestId Send(const proto::Request& request, Done done) = 0;
+  virtual RequestId Send(wire::RequestView request, Done done) = 0;
   /// Only that node answers from now on: an address may have become another's.
   virtual void Expect(NodeId node) = 0;
   /// How much has come on the connection that is up: it grows while a large answer arrives.

@@ -194,7 +194,7 @@ void Engine::Fail(Call* call, Status why) {
   Finish(call, std::move(why));
 }
 
-void Engine::Finish(Call* call, Result<proto::Response>&& result) {
+void Engine::Finish(Call* call, wire::Answer&& result) {
   std::unique_ptr<Call> finished(call);
   wheel_.Clear(&call->alarm);
   call->active.Leave();
@@ -210,7 +210,7 @@ void Engine::Finish(Call* call, Result<proto::Response>&& result) {
 }
 
 void Engine::Report(const Call& call, Code code) {
-  const CallMeter::Kind kind = CallMeter::KindOf(call.request);
+  const CallMeter::Kind kind = CallMeter::KindOf(call.body_case());
   const Duration took = loop_.Now() - (call.deadline - call.timeout);
   meter_.Count(kind, took, call.attempts, code != Code::kOk);
   if (on_call_ == nullptr || kind == CallMeter::Kind::kOther) return;

@@ -91,7 +91,7 @@ class Engine : private Sessions::Host {
   /// "shard 7 has no primary: 2 of its 3 nodes do not answer (for 4.2 s)"; empty when it may have
   /// one.
   [[nodiscard]] std::string WhyNoPrimary(ShardId shard) const;
-  void Finish(Call* call, Result<proto::Response>&& result);
+  void Finish(Call* call, wire::Answer&& result);
   void Report(const Call& call, Code code);
   /// Of a call that is traced: what became of its attempt; no answer: null.
   void NoteAttempt(Call* call, const proto::Response* answer);
@@ -147,13 +147,13 @@ class Engine : private Sessions::Host {
   void DropHedge(Call* call);
 
   // answers.cc: what an answer means.
-  void OnAnswer(Call* call, Result<proto::Response>&& answer);
+  void OnAnswer(Call* call, wire::Answer&& answer);
   /// Tells the node's window how long the answer took.
-  void NoteSpeed(const Call& call, const proto::Response& answer);
+  void NoteSpeed(const Call& call, const wire::Answer& answer);
   void OnNoAnswer(Call* call, const Status& why);
   /// The node that was asked runs, and does not serve this client.
   void OnRefused(Call* call, const Status& why);
-  void OnSuccess(Call* call, Result<proto::Response>&& answer);
+  void OnSuccess(Call* call, wire::Answer&& answer);
   void OnNewMap();
   void OnError(Call* call, const proto::Error& error);
   void OnNotPrimary(Call* call, NodeId hint);

@@ -11,8 +11,6 @@
 namespace ringfort::client {
 namespace {
 
-/// What a call takes besides its keys and values, roughly.
-constexpr std::size_t kCallBytes = 1024;
 constexpr Timeout kTimeoutMax = std::chrono::hours(24);
 /// Keys in one request. A shard's keys beyond that go in further requests, in parallel.
 constexpr std::size_t kKeysPerRequest = 256;
@@ -72,18 +70,6 @@ Status Frontend::Reserve(std::size_t bytes) {
                                  " bytes (wait for some, or raise pending_bytes_max)"};
 }
 
-void Frontend::Start(std::unique_ptr<Call> call, std::size_t bytes, Call::Done done) {
-  call->bytes = bytes;
-  call->refuse_when_busy = options_.when_busy == WhenBusy::kRefuse;
-  bytes += kCallBytes;
-  if (Status status = Reserve(bytes); !status.ok()) return done(std::move(status));
-  call->done = [this, bytes, done = std::move(done)](Result<proto::Response>&& answer) {
-    Release(bytes);
-    done(std::move(answer));
-  };
-  HandOver({&call, 1});
-}
-
 void Frontend::HandOver(std::span<std::unique_ptr<Call>> calls) {
   Status refusal;
   bool wake = false;
@@ -138,16 +124,20 @@ void Frontend::Get(const Key& key, const GetOptions& options, Callback<Result<Fo
   if (!status.ok()) return callback(std::move(status));
   call->target = ReadTarget(options);
   call->request.set_shard(ShardOf(key.shard_key));
-  proto::Get* get = call->request.mutable_get();
-  FillKey(key, get->add_keys());
-  FillConsistency(options, get);
-  Start(std::move(call), SizeOf(key),
-        [callback = std::move(callback)](Result<proto::Response>&& answer) {
-          if (!answer.ok()) return callback(answer.status());
-          proto::Response& response = *answer;
-          if (response.got().entries_size() != 1) return callback(WrongAnswer("a get"));
-          callback(ToFound(response.mutable_got()->mutable_entries(0)));
-        });
+  if (call->target == Call::Target::kPrimary && call->trace == nullptr) {
+    call->point = std::make_unique<wire::OwnedPointRequest>(PointGetOf(key));
+  } else {
+    proto::Get* get = call->request.mutable_get();
+    FillKey(key, get->add_keys());
+    FillConsistency(options, get);
+  }
+  Start(std::move(call), SizeOf(key), [callback = std::move(callback)](wire::Answer&& answer) {
+    if (answer.point) return callback(ToFound(&*answer.point));
+    if (!answer.ok()) return callback(answer.status());
+    proto::Response& response = *answer;
+    if (response.got().entries_size() != 1) return callback(WrongAnswer("a get"));
+    callback(ToFound(response.mutable_got()->mutable_entries(0)));
+  });
 }
 
 void Frontend::Put(const Key& key, std::string_view value, const PutOptions& options,
@@ -158,9 +148,14 @@ void Frontend::Put(const Key& key, std::string_view value, const PutOptions& opt
   if (!status.ok()) return callback(std::move(status));
   MakeWrite(options.at_least_once, call.get());
   call->request.set_shard(ShardOf(key.shard_key));
-  FillPut(key, value, options, &call->request);
+  if (const auto point = PointPutOf(key, value, options); point && call->trace == nullptr) {
+    call->point = std::make_unique<wire::OwnedPointRequest>(*point);
+  } else {
+    FillPut(key, value, options, &call->request);
+  }
   Start(std::move(call), SizeOf(key) + value.size(),
-        [callback = std::move(callback)](const Result<proto::Response>& answer) {
+        [callback = std::move(callback)](const wire::Answer& answer) {
+          if (answer.point) return callback(answer.point->version.value());
           callback(answer.ok() ? ToVersion(answer.value()) : answer.status());
         });
 }

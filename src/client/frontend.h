@@ -105,6 +105,9 @@ class Frontend {
   struct ManyWrites;
   using Calls = std::vector<std::unique_ptr<Call>>;
 
+  /// What a call takes besides its keys and values, roughly.
+  static constexpr std::size_t kCallBytes = 1024;
+
   /// Sets the call's deadline from the options, and what may stop it; kInvalidArgument when the
   /// timeout is out of bounds.
   template <typename Options>
@@ -127,7 +130,18 @@ class Frontend {
   void Release(std::size_t bytes) { pending_bytes_.fetch_sub(bytes, std::memory_order_relaxed); }
   /// Reserves `bytes`, released before `done`, and hands the call over. An error is given to
   /// `done`.
-  void Start(std::unique_ptr<Call> call, std::size_t bytes, Call::Done done);
+  template <typename Done>
+  void Start(std::unique_ptr<Call> call, std::size_t bytes, Done done) {
+    call->bytes = bytes;
+    call->refuse_when_busy = options_.when_busy == WhenBusy::kRefuse;
+    bytes += kCallBytes;
+    if (Status status = Reserve(bytes); !status.ok()) return done(std::move(status));
+    call->done = [this, bytes, done = std::move(done)](wire::Answer&& answer) {
+      Release(bytes);
+      done(std::move(answer));
+    };
+    HandOver({&call, 1});
+  }
   /// Asks the meta group's primary what `call` holds; `done` gets what `read` makes of the answer.
   template <typename T>
   void AskMeta(std::unique_ptr<Call> call, const CallOptions& options,

@@ -43,9 +43,13 @@ std::optional<std::string> NextSortKey(std::string last) {
   return last;
 }
 
-TimeToLive TtlOf(const proto::Entry& entry) {
-  if (entry.ttl_ms() == 0) return std::nullopt;
-  return std::chrono::milliseconds(std::min(entry.ttl_ms(), limits::kTtlMaxMs));
+TimeToLive TtlOf(std::uint64_t ttl_ms) {
+  if (ttl_ms == 0) return std::nullopt;
+  return std::chrono::milliseconds(std::min(ttl_ms, limits::kTtlMaxMs));
+}
+
+Status NoEntry() {
+  return {Code::kNotFound, "there is no entry with this key"};
 }
 
 ScanEntry TakeEntry(proto::Entry* entry) {
@@ -54,7 +58,7 @@ ScanEntry TakeEntry(proto::Entry* entry) {
   taken.key.sort_key = std::move(*entry->mutable_key()->mutable_sort_key());
   taken.value = std::move(*entry->mutable_value());
   taken.version = entry->version();
-  taken.ttl = TtlOf(*entry);
+  taken.ttl = TtlOf(entry->ttl_ms());
   return taken;
 }
 
@@ -267,6 +271,19 @@ void FillKey(const Key& key, proto::Key* out) {
   if (!key.sort_key.empty()) out->set_sort_key(key.sort_key);
 }
 
+wire::PointRequest PointGetOf(const Key& key) {
+  return {.shard = {}, .shard_key = key.shard_key, .sort_key = key.sort_key};
+}
+
+std::optional<wire::PointRequest> PointPutOf(const Key& key, std::string_view value,
+                                             const PutOptions& options) {
+  const bool says_more = options.if_absent || options.if_version || options.ttl || options.keep_ttl;
+  if (says_more || value.size() > wire::kPointValueBytesMax) return std::nullopt;
+  wire::PointRequest point = PointGetOf(key);
+  point.put.emplace().value = value;
+  return point;
+}
+
 void FillPut(const Key& key, std::string_view value, const PutOptions& options,
              proto::Request* request) {
   proto::Operation* put = request->mutable_write()->add_operations();
@@ -380,8 +397,13 @@ void FillScanAll(const StorePosition& position, const ScanOptions& options,
 }
 
 Result<Found> ToFound(proto::Entry* entry) {
-  if (!entry->found()) return Status(Code::kNotFound, "there is no entry with this key");
-  return Found{std::move(*entry->mutable_value()), entry->version(), TtlOf(*entry)};
+  if (!entry->found()) return NoEntry();
+  return Found{std::move(*entry->mutable_value()), entry->version(), TtlOf(entry->ttl_ms())};
+}
+
+Result<Found> ToFound(wire::PointResult* got) {
+  if (got->version == LogIndex()) return NoEntry();
+  return Found{std::move(got->value), got->version.value(), TtlOf(got->ttl_ms)};
 }
 
 Result<Version> ToVersion(const proto::Response& response) {
@@ -399,7 +421,7 @@ Result<BatchResult> ToBatchResult(const proto::Response& response) {
   BatchResult result{.version = *version, .counters = {counters.begin(), counters.end()}};
   for (const proto::Entry& entry : response.written().previous()) {
     std::optional<Found>& found = result.previous.emplace_back();
-    if (entry.found()) found = Found{entry.value(), entry.version(), TtlOf(entry)};
+    if (entry.found()) found = Found{entry.value(), entry.version(), TtlOf(entry.ttl_ms())};
   }
   return result;
 }

@@ -10,6 +10,7 @@
 #include "ringfort/calls.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
+#include "wire/exchange.h"
 
 namespace ringfort::client {
 
@@ -21,6 +22,12 @@ Status CheckPut(const Key& key, std::string_view value, const PutOptions& option
 Result<std::size_t> CheckBatch(const Batch& batch);
 /// `prefix`, `begin` and `end` are no longer than a sort key.
 Status CheckScan(const ScanRange& range, const ScanOptions& options);
+
+/// With views of the key.
+wire::PointRequest PointGetOf(const Key& key);
+/// Likewise. None: the value is too large, or the options say more than a point request can.
+std::optional<wire::PointRequest> PointPutOf(const Key& key, std::string_view value,
+                                             const PutOptions& options);
 
 void FillKey(const Key& key, proto::Key* out);
 void FillPut(const Key& key, std::string_view value, const PutOptions& options,
@@ -60,6 +67,7 @@ void FillScanAll(const StorePosition& position, const ScanOptions& options,
 
 // The answers. What a correct node never sends becomes kInternal.
 Result<Found> ToFound(proto::Entry* entry);
+Result<Found> ToFound(wire::PointResult* got);
 Result<Version> ToVersion(const proto::Response& response);
 Result<BatchResult> ToBatchResult(const proto::Response& response);
 Result<ScanPage> ToScanPage(std::string_view shard_key, const ScanRange& range,

@@ -63,7 +63,7 @@ void Nodes::Retain(const std::set<Node*>& wanted) {
   }
 }
 
-Channel::RequestId Nodes::Send(Node* node, const proto::Request& request, Channel::Done done) {
+Channel::RequestId Nodes::Send(Node* node, wire::RequestView request, Channel::Done done) {
   if (node->channel == nullptr) {
     node->channel = dialer_.Open(node->address);
     node->channel->Expect(node->id);

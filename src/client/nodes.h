@@ -81,7 +81,7 @@ class Nodes {
   void Retain(const std::set<Node*>& wanted);
 
   /// As Channel::Send. When `done` comes, exactly one of Answered, Failed and NotSent is called.
-  Channel::RequestId Send(Node* node, const proto::Request& request, Channel::Done done);
+  Channel::RequestId Send(Node* node, wire::RequestView request, Channel::Done done);
   /// As Channel::received_bytes; 0 where there is none.
   [[nodiscard]] static std::uint64_t ReceivedFrom(const Node& node) {
     return node.channel == nullptr ? 0 : node.channel->received_bytes();

@@ -66,7 +66,7 @@ void Engine::Hedge(Call* call) {
   hedge->one_round = true;
   hedge->asked_mask = call->asked_mask;
   call->hedge = hedge.get();
-  hedge->done = [this, call](Result<proto::Response>&& answer) {
+  hedge->done = [this, call](wire::Answer&& answer) {
     call->hedge = nullptr;
     if (!answer.ok()) return;  // The first one goes on.
     Node* const asked = call->charged > 0 ? call->asked : nullptr;

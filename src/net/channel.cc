@@ -25,7 +25,7 @@ Channel::Channel(EventLoop* loop, ConnectionGroup* group, Address address, Optio
       random_(options_.seed),
       pause_(kPauseMin) {}
 
-std::uint64_t Channel::Call(const proto::Request& request, Completion done) {
+std::uint64_t Channel::Call(wire::RequestView request, Completion done) {
   RF_CHECK(loop_->on_thread());
   if (closed_) {
     FailLater(std::move(done), {Code::kCancelled, "the client is shut down"});
@@ -53,14 +53,17 @@ std::uint64_t Channel::Call(const proto::Request& request, Completion done) {
 
   if (state_ == State::kUp && token_asked_at_ != kNever) RenewToken();
   OneCall call;
+  call.form = request.form();
   if (state_ == State::kUp) call.begin = connection_->appended_bytes();
   const std::uint64_t number = calls_.Insert(std::move(call));
   Sent sent = Sent::kQueued;
   if (state_ == State::kUp) {
-    sent = connection_->Send(wire::FrameType::kRequest, number, request);
+    sent = request.point() != nullptr
+               ? connection_->Send(number, *request.point())
+               : connection_->Send(wire::FrameType::kRequest, number, *request.message());
   } else {
     calls_.Find(number)->begin = backlog_.size();
-    if (!wire::AppendFrame(&backlog_, wire::FrameType::kRequest, number, request)) {
+    if (!wire::AppendFrame(&backlog_, wire::FrameType::kRequest, number, request.ToMessage())) {
       sent = Sent::kTooLarge;
     }
   }
@@ -211,16 +214,17 @@ void Channel::TakeReply(const wire::Frame& frame) {
 }
 
 void Channel::TakeResponse(const wire::Frame& frame) {
-  Result<proto::Response> answer{proto::Response()};
-  proto::Response& response = *answer;
-  if (!response.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
+  const OneCall* const asked = calls_.Find(frame.request_id);
+  const auto form = asked == nullptr ? wire::RequestView::Form::kMessage : asked->form;
+  wire::Answer answer{proto::Response()};
+  if (!wire::ReadAnswer(frame.payload, form, &answer)) {
     BreakOff({Code::kUnavailable, address_.ToString() +
                                       " sent a response that cannot be read; use programs of one "
                                       "release"});
     return;
   }
   // The node may have had no key for the last token when that came: it is shown again.
-  if (response.error().code() == static_cast<std::uint32_t>(Code::kUnauthenticated)) token_.clear();
+  if (answer->error().code() == static_cast<std::uint32_t>(Code::kUnauthenticated)) token_.clear();
   // None: the call was cancelled meanwhile.
   std::optional<OneCall> call = calls_.Take(frame.request_id);
   if (call) call->done(std::move(answer));

@@ -16,6 +16,7 @@
 #include "net/trust.h"
 #include "ringfort/client.pb.h"
 #include "ringfort/status.h"
+#include "wire/exchange.h"
 
 namespace ringfort::net {
 
@@ -56,14 +57,14 @@ class Channel final : public Connection::Handler, public std::enable_shared_from
   /// A status where no response came; its effect is kNotApplied when the request has certainly not
   /// left this process, kUnknown otherwise (also for reads: the channel does not know what it
   /// carries). A response may hold an error of its own.
-  using Completion = std::function<void(Result<proto::Response>&&)>;
+  using Completion = std::function<void(wire::Answer&&)>;
 
   /// `group` outlives the channel's connections: see Connection.
   Channel(EventLoop* loop, ConnectionGroup* group, Address address, Options options);
 
   /// The completion is called exactly once, on the loop, never inside Call, unless the call is
   /// cancelled. Returns the call's number, 0 when the call has failed already.
-  std::uint64_t Call(const proto::Request& request, Completion done);
+  std::uint64_t Call(wire::RequestView request, Completion done);
   /// Forgets the call: its completion is not called any more. Whether a write happened stays open.
   /// False: too late, it has ended; its completion was called, or is about to be.
   bool Cancel(std::uint64_t call);
@@ -95,6 +96,7 @@ class Channel final : public Connection::Handler, public std::enable_shared_from
   struct OneCall {
     /// Where the request begins among all bytes sent into the connection.
     std::uint64_t begin = 0;
+    wire::RequestView::Form form{};
     Completion done;
   };
 

@@ -396,7 +396,7 @@ void ClientSession::Send(std::uint64_t request_id, const proto::Response& respon
 }
 
 void ClientSession::Send(std::uint64_t request_id, const wire::GotEntry& got) {
-  if (requester_->has_limits()) requester_->Charge(wire::ResponseBytes(got), MonotonicNow());
+  if (requester_->has_limits()) requester_->Charge(wire::PayloadBytes(got), MonotonicNow());
   const std::optional<std::uint64_t> id = Leave(request_id);
   if (!id) return;
   const Sent sent = connection_->Send(*id, got);

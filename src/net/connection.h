@@ -149,6 +149,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Sent Send(wire::FrameType type, std::uint64_t request_id,
             const google::protobuf::MessageLite& message);
   Sent Send(wire::FrameType type, std::uint64_t request_id, ByteRope payload);
+  Sent Send(std::uint64_t request_id, const wire::PointRequest& point);
   Sent Send(std::uint64_t request_id, const wire::GotEntry& got);
   /// As Outbox::AppendReserved.
   Sent SendReserved(wire::FrameType type, std::uint64_t request_id,

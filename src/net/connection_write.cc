@@ -46,6 +46,10 @@ Sent Connection::Send(wire::FrameType type, std::uint64_t request_id, ByteRope p
   return Queue([&] { return outbox_.Append(type, request_id, std::move(payload)); });
 }
 
+Sent Connection::Send(std::uint64_t request_id, const wire::PointRequest& point) {
+  return Queue([&] { return outbox_.Append(request_id, point); });
+}
+
 Sent Connection::Send(std::uint64_t request_id, const wire::GotEntry& got) {
   return Queue([&] { return outbox_.Append(request_id, got); });
 }

@@ -101,13 +101,22 @@ Sent Outbox::Append(wire::FrameType type, std::uint64_t request_id, ByteRope pay
   return Sent::kQueued;
 }
 
-Sent Outbox::Append(std::uint64_t request_id, const wire::GotEntry& got) {
-  const std::size_t bytes = wire::kFrameHeaderBytes + wire::ResponseBytes(got);
+template <typename Message>
+Sent Outbox::AppendPoint(std::uint64_t request_id, const Message& message) {
+  const std::size_t bytes = wire::kFrameHeaderBytes + wire::PayloadBytes(message);
   if (bytes > limits::kFrameMax) return Sent::kTooLarge;
   if (IsFull(bytes)) return Sent::kFull;
-  wire::AppendResponseFrame(OpenChunk(), request_id, got);
+  wire::AppendPointFrame(OpenChunk(), request_id, message);
   appended_bytes_ += bytes;
   return Sent::kQueued;
+}
+
+Sent Outbox::Append(std::uint64_t request_id, const wire::PointRequest& point) {
+  return AppendPoint(request_id, point);
+}
+
+Sent Outbox::Append(std::uint64_t request_id, const wire::GotEntry& got) {
+  return AppendPoint(request_id, got);
 }
 
 Sent Outbox::AppendEncoded(std::string_view frames) {

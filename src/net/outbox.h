@@ -59,7 +59,8 @@ class Outbox {
   Sent AppendReserved(wire::FrameType type, std::uint64_t request_id,
                       const google::protobuf::MessageLite& message);
   Sent Append(wire::FrameType type, std::uint64_t request_id, ByteRope payload);
-  /// The answer to a point get.
+  /// A point request, and the answer to a point get.
+  Sent Append(std::uint64_t request_id, const wire::PointRequest& point);
   Sent Append(std::uint64_t request_id, const wire::GotEntry& got);
   /// Frames that were encoded before.
   Sent AppendEncoded(std::string_view frames);
@@ -88,6 +89,8 @@ class Outbox {
  private:
   /// Whether a frame of so many bytes finds no room.
   [[nodiscard]] bool IsFull(std::size_t bytes);
+  template <typename Message>
+  Sent AppendPoint(std::uint64_t request_id, const Message& message);
   Sent AppendFrame(wire::FrameType type, std::uint64_t request_id,
                    const google::protobuf::MessageLite& message);
   /// The chunk that small frames go to.

@@ -48,7 +48,7 @@ Status AnswerGet(const storage::ShardData& data, const proto::Get& get, storage:
   std::size_t bytes = 0;
   const TakeEntry add = [&bytes, got, work_bytes](const wire::GotEntry& entry) {
     *work_bytes += entry.value.size();
-    bytes += wire::ResponseBytes(entry);
+    bytes += wire::PayloadBytes(entry);
     if (bytes <= limits::kFrameMax) wire::FillEntry(entry, got->add_entries());
   };
   for (const proto::Key& key : get.keys()) {

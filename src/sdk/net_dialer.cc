@@ -23,8 +23,8 @@ class NetDialer::Link {
     if (address_.ok()) MakeChannel();
   }
 
-  client::Channel::RequestId Send(const proto::Request& request, client::Channel::Done done) {
-    const std::uint64_t id = pending_.Insert({std::move(done), &request, 0, false});
+  client::Channel::RequestId Send(wire::RequestView request, client::Channel::Done done) {
+    const std::uint64_t id = pending_.Insert({std::move(done), request, 0, false});
     if (channel_ == nullptr) {
       ++expected_;
       dialer_.loop_.Post([this, id] { OnDone(id, address_.status()); });
@@ -71,7 +71,7 @@ class NetDialer::Link {
  private:
   struct Pending {
     client::Channel::Done done;
-    const proto::Request* request = nullptr;
+    wire::RequestView request;
     std::uint64_t net_call = 0;
     bool forwarded = false;
   };
@@ -118,11 +118,10 @@ class NetDialer::Link {
     pending->forwarded = true;
     ++expected_;
     pending->net_call = channel_->Call(
-        *pending->request,
-        [this, id](Result<proto::Response>&& answer) { OnDone(id, std::move(answer)); });
+        pending->request, [this, id](wire::Answer&& answer) { OnDone(id, std::move(answer)); });
   }
 
-  void OnDone(std::uint64_t id, Result<proto::Response>&& answer) {
+  void OnDone(std::uint64_t id, wire::Answer&& answer) {
     --expected_;
     if (std::optional<Pending> pending = pending_.Take(id)) pending->done(std::move(answer));
     RetireIfDone();
@@ -156,7 +155,7 @@ class NetDialer::Handle final : public client::Channel {
  public:
   explicit Handle(Link* link) : link_(link) {}
   ~Handle() override { link_->Close(); }
-  RequestId Send(const proto::Request& request, Done done) override {
+  RequestId Send(wire::RequestView request, Done done) override {
     return link_->Send(request, std::move(done));
   }
   void Expect(NodeId node) override { link_->Expect(node); }

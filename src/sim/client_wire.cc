@@ -78,12 +78,17 @@ class Flight : public std::enable_shared_from_this<Flight> {
   using Wire = ClientDialer::Wire;
 
   Flight(std::shared_ptr<Wire> wire, std::weak_ptr<Flights> flights, NodeId node,
-         client::Channel::RequestId id, proto::Request request)
+         client::Channel::RequestId id, wire::RequestView request)
       : wire_(std::move(wire)),
         flights_(std::move(flights)),
         node_(node),
         id_(id),
-        request_(std::move(request)) {}
+        form_(request.form()),
+        request_(request.ToMessage()) {
+    if (request_.ByteSizeLong() > limits::kFrameMax - wire::kFrameHeaderBytes) {
+      wire_->world.complain("a client sends a request that no frame carries");
+    }
+  }
 
   void Depart(Duration wait) {
     wire_->world.events->After(wait, nullptr, "request",
@@ -124,7 +129,7 @@ class Flight : public std::enable_shared_from_this<Flight> {
                               incoming.reply = [lost, this](proto::Response response) {
                                 RF_CHECK(!lost->answered) << "a request is answered twice";
                                 lost->answered = true;
-                                Return(std::move(response));
+                                Return(AsChannelReads(std::move(response)));
                               };
                               HandAsPortDoes(node, std::move(incoming));
                             });
@@ -140,7 +145,14 @@ class Flight : public std::enable_shared_from_this<Flight> {
                   Effect::kUnknown));
   }
 
-  void Return(Result<proto::Response> answer) {
+  [[nodiscard]] wire::Answer AsChannelReads(proto::Response response) const {
+    if (form_ == wire::RequestView::Form::kMessage) return response;
+    wire::Answer answer{proto::Response()};
+    RF_CHECK(wire::ReadAnswer(response.SerializeAsString(), form_, &answer));
+    return answer;
+  }
+
+  void Return(wire::Answer answer) {
     if (wire_->world.is_cut(node_.value(), wire_->process->who)) return;  // Never heard of.
     wire_->world.events->After(
         wire_->Delay(), wire_->process, "answer",
@@ -156,6 +168,7 @@ class Flight : public std::enable_shared_from_this<Flight> {
   const std::weak_ptr<Flights> flights_;
   const NodeId node_;
   const client::Channel::RequestId id_;
+  const wire::RequestView::Form form_;
   proto::Request request_;
   const Process* node_process_ = nullptr;
   int waits_ = 0;
@@ -166,10 +179,7 @@ class SimChannel final : public client::Channel {
   SimChannel(std::shared_ptr<ClientDialer::Wire> wire, NodeId node)
       : wire_(std::move(wire)), node_(node) {}
 
-  RequestId Send(const proto::Request& request, Done done) override {
-    if (request.ByteSizeLong() > limits::kFrameMax - wire::kFrameHeaderBytes) {
-      wire_->world.complain("a client sends a request that no frame carries");
-    }
+  RequestId Send(wire::RequestView request, Done done) override {
     const RequestId id = ++last_;
     flights_->waiting.emplace(id, std::move(done));
     std::make_shared<Flight>(wire_, flights_, node_, id, request)->Depart(wire_->Delay());

@@ -8,8 +8,8 @@ namespace ringfort::test_cluster {
 namespace {
 
 /// Not what a client asks for itself: the map, and sessions.
-bool IsOnData(const proto::Request& request) {
-  return request.has_get() || request.has_write() || request.has_scan();
+bool IsOnData(const client::Call& call) {
+  return call.reads_data() || call.body_case() == proto::Request::kWrite;
 }
 
 }  // namespace
@@ -50,7 +50,7 @@ void DisturbedEngine::Start(std::unique_ptr<client::Call> call) {
   // For other callers, seconds may have passed while this one's thread waited for a processor.
   call->deadline = std::max(call->deadline, loop_->Now() + call->timeout);
   World::Faults& faults = world_->faults();
-  if (IsOnData(call->request)) {
+  if (IsOnData(*call)) {
     if (faults.delay > Duration(0)) Delay(call.get(), std::exchange(faults.delay, Duration(0)));
     if (!faults.errors.empty()) {
       Status error = std::move(faults.errors.front());
@@ -71,7 +71,7 @@ void DisturbedEngine::Start(std::unique_ptr<client::Call> call) {
 void DisturbedEngine::Delay(client::Call* call, Duration by) {
   const bool changes = call->is_write || call->is_change;
   call->done = [this, by, changes, deadline = call->deadline,
-                done = std::move(call->done)](Result<proto::Response> answer) {
+                done = std::move(call->done)](wire::Answer answer) {
     const MonotonicTime at = loop_->Now() + by;
     if (at >= deadline) {
       answer = Status(Code::kDeadlineExceeded, "the test delayed the answer beyond its deadline",

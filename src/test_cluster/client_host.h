@@ -47,7 +47,7 @@ class DisturbedEngine final : public client::Engine {
  private:
   struct Answer {
     client::Call::Done done;
-    Result<proto::Response> answer;
+    wire::Answer answer;
     env::TimerId timer = 0;
   };
 

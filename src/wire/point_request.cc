@@ -14,7 +14,17 @@ static_assert(kPointValueBytesMax <= limits::kValueMax);
 constexpr std::size_t kPointBytesMax =
     limits::kShardKeyMax + limits::kSortKeyMax + kPointValueBytesMax + 128;
 
-// Each of these returns false where its message has a field that no point request has.
+/// The answer to a put.
+struct PointWritten {
+  LogIndex version;
+};
+
+bool IsNext(FieldReader* in, std::uint32_t tag) {
+  return in->next() && in->tag_and_type() == tag;
+}
+
+// Each of these returns false at a field that does not belong there. DecodePoint finds those that
+// they leave unread.
 
 bool ReadPointKey(FieldReader in, PointRequest* out) {
   while (in.next()) {
@@ -28,7 +38,7 @@ bool ReadPointKey(FieldReader in, PointRequest* out) {
 }
 
 bool ReadPointGet(FieldReader in, PointRequest* out) {
-  return in.next() && in.tag_and_type() == BytesTag(proto::Get::kKeysFieldNumber) &&
+  return IsNext(&in, BytesTag(proto::Get::kKeysFieldNumber)) &&
          ReadPointKey(in.get_message(), out) && !in.next();
 }
 
@@ -73,18 +83,47 @@ bool ReadPoint(FieldReader in, PointRequest* out) {
       case VarintTag(Proto::kTimeoutMsFieldNumber): out->timeout_ms = in.get_uint32(); break;
       // One body, and nothing behind it: of two, protobuf would forget the first.
       case BytesTag(Proto::kGetFieldNumber):
-        return ReadPointGet(in.get_message(), out) && !in.next();
+        return ReadPointGet(in.get_message(), out) && !in.next() && !out->shard_key.empty();
       case BytesTag(Proto::kWriteFieldNumber):
-        return ReadPointPut(in.get_message(), out) && !in.next();
+        return ReadPointPut(in.get_message(), out) && !in.next() && !out->shard_key.empty();
       default: return false;
     }
   }
   return false;
 }
 
-std::size_t ShortestBytes(const PointRequest& point) {
+bool ReadGotEntry(FieldReader in, GotEntry* out) {
+  using Proto = proto::Entry;
+  bool found = false;
+  while (in.next()) {
+    switch (in.tag_and_type()) {
+      case VarintTag(Proto::kFoundFieldNumber): found = ReadBool(&in); break;
+      case BytesTag(Proto::kValueFieldNumber): out->value = ReadBytes(&in); break;
+      case VarintTag(Proto::kVersionFieldNumber): out->version = LogIndex(in.get_uint64()); break;
+      case VarintTag(Proto::kTtlMsFieldNumber): out->ttl_ms = in.get_uint64(); break;
+      default: return false;
+    }
+  }
+  return found == (out->version != LogIndex());
+}
+
+bool ReadPoint(FieldReader in, GotEntry* out) {
+  if (!IsNext(&in, BytesTag(proto::Response::kGotFieldNumber))) return false;
+  FieldReader got = in.get_message();
+  return IsNext(&got, BytesTag(proto::Got::kEntriesFieldNumber)) &&
+         ReadGotEntry(got.get_message(), out);
+}
+
+bool ReadPoint(FieldReader in, PointWritten* out) {
+  if (!IsNext(&in, BytesTag(proto::Response::kWrittenFieldNumber))) return false;
+  FieldReader written = in.get_message();
+  if (!IsNext(&written, VarintTag(proto::Written::kVersionFieldNumber))) return false;
+  out->version = LogIndex(written.get_uint64());
+  return true;
+}
+
+void WritePoint(const PointRequest& point, auto& out) {
   using Proto = proto::Request;
-  FieldWriter<CountingSink> out;
   const auto write_key = [&point](auto& key) {
     key.Bytes(proto::Key::kShardKeyFieldNumber, point.shard_key);
     key.Bytes(proto::Key::kSortKeyFieldNumber, point.sort_key);
@@ -95,7 +134,7 @@ std::size_t ShortestBytes(const PointRequest& point) {
   if (!point.put) {
     out.Message(Proto::kGetFieldNumber,
                 [&](auto& get) { get.Message(proto::Get::kKeysFieldNumber, write_key); });
-    return out.sink.bytes();
+    return;
   }
   out.Message(Proto::kWriteFieldNumber, [&, &put = *point.put](auto& write) {
     write.Varint(proto::Write::kSessionFieldNumber, put.session.value());
@@ -106,7 +145,53 @@ std::size_t ShortestBytes(const PointRequest& point) {
       operation.Bytes(proto::Operation::kValueFieldNumber, put.value);
     });
   });
-  return out.sink.bytes();
+}
+
+void WritePoint(const GotEntry& got, auto& out) {
+  out.Message(proto::Response::kGotFieldNumber, [&got](auto& body) {
+    body.Message(proto::Got::kEntriesFieldNumber, [&got](auto& entry) {
+      entry.Varint(proto::Entry::kFoundFieldNumber, got.version == LogIndex() ? 0 : 1);
+      entry.Bytes(proto::Entry::kValueFieldNumber, got.value);
+      entry.Varint(proto::Entry::kVersionFieldNumber, got.version.value());
+      entry.Varint(proto::Entry::kTtlMsFieldNumber, got.ttl_ms);
+    });
+  });
+}
+
+void WritePoint(const PointWritten& put, auto& out) {
+  out.Message(proto::Response::kWrittenFieldNumber, [&put](auto& written) {
+    written.Varint(proto::Written::kVersionFieldNumber, put.version.value());
+  });
+}
+
+std::size_t ShortestBytes(const auto& message) {
+  FieldWriter<CountingSink> counter;
+  WritePoint(message, counter);
+  return counter.sink.bytes();
+}
+
+void AppendAsFrame(std::string* out, FrameType type, std::uint64_t request_id,
+                   const auto& message) {
+  FieldWriter<CountingSink> counter;
+  WritePoint(message, counter);
+  AppendFilledFrame(out, type, request_id, counter.sink.bytes(), [&](char* begin) {
+    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
+    WritePoint(message, writer);
+  });
+}
+
+template <typename Message>
+std::optional<Message> DecodePoint(std::string_view bytes) {
+  Message message;
+  try {
+    if (!ReadPoint({bytes.data(), bytes.size()}, &message)) return std::nullopt;
+  } catch (const protozero::exception&) {
+    return std::nullopt;
+  }
+  // A field that was not read or stands twice, or a number with too many bytes, might mean another
+  // thing to protobuf.
+  if (ShortestBytes(message) != bytes.size()) return std::nullopt;
+  return message;
 }
 
 /// Returns the key of its one operation, which is left empty.
@@ -119,14 +204,17 @@ proto::Key* FillPut(const PointPut& put, proto::Write* write) {
   return operation->mutable_key();
 }
 
-void WriteGot(const GotEntry& got, auto& out) {
-  out.Message(proto::Response::kGotFieldNumber, [&got](auto& body) {
-    body.Message(proto::Got::kEntriesFieldNumber, [&got](auto& entry) {
-      entry.Varint(proto::Entry::kFoundFieldNumber, got.version == LogIndex() ? 0 : 1);
-      entry.Bytes(proto::Entry::kValueFieldNumber, got.value);
-      entry.Varint(proto::Entry::kVersionFieldNumber, got.version.value());
-      entry.Varint(proto::Entry::kTtlMsFieldNumber, got.ttl_ms);
-    });
+void ForEachView(auto& point, const auto& visit) {
+  visit(point.shard_key);
+  visit(point.sort_key);
+  if (point.put) visit(point.put->value);
+}
+
+/// The keys and the value follow each other from `next` on.
+void SetViews(const char* next, PointRequest* point) {
+  ForEachView(*point, [&next](std::string_view& view) {
+    view = {next, view.size()};
+    next += view.size();
   });
 }
 
@@ -134,16 +222,7 @@ void WriteGot(const GotEntry& got, auto& out) {
 
 [[gnu::flatten]] std::optional<PointRequest> DecodePointRequest(std::string_view request) {
   if (request.size() > kPointBytesMax) return std::nullopt;
-  PointRequest point;
-  try {
-    if (!ReadPoint({request.data(), request.size()}, &point)) return std::nullopt;
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
-  // A field that stands twice, or a number with too many bytes, might mean another thing to
-  // protobuf.
-  if (point.shard_key.empty() || ShortestBytes(point) != request.size()) return std::nullopt;
-  return point;
+  return DecodePoint<PointRequest>(request);
 }
 
 proto::Request RequestOf(const PointRequest& point) {
@@ -168,6 +247,15 @@ Write WriteOf(const PointRequest& point) {
   return write;
 }
 
+[[gnu::flatten]] std::size_t PayloadBytes(const PointRequest& point) {
+  return ShortestBytes(point);
+}
+
+[[gnu::flatten]] void AppendPointFrame(std::string* out, std::uint64_t request_id,
+                                       const PointRequest& point) {
+  AppendAsFrame(out, FrameType::kRequest, request_id, point);
+}
+
 void FillEntry(const GotEntry& got, proto::Entry* entry) {
   entry->set_found(got.version != LogIndex());
   entry->set_version(got.version.value());
@@ -181,20 +269,30 @@ proto::Response ResponseOf(const GotEntry& got) {
   return response;
 }
 
-[[gnu::flatten]] std::size_t ResponseBytes(const GotEntry& got) {
-  FieldWriter<CountingSink> counter;
-  WriteGot(got, counter);
-  return counter.sink.bytes();
+[[gnu::flatten]] std::size_t PayloadBytes(const GotEntry& got) {
+  return ShortestBytes(got);
 }
 
-[[gnu::flatten]] void AppendResponseFrame(std::string* out, std::uint64_t request_id,
-                                          const GotEntry& got) {
-  FieldWriter<CountingSink> counter;
-  WriteGot(got, counter);
-  AppendFilledFrame(out, FrameType::kResponse, request_id, counter.sink.bytes(), [&](char* begin) {
-    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
-    WriteGot(got, writer);
+[[gnu::flatten]] void AppendPointFrame(std::string* out, std::uint64_t request_id,
+                                       const GotEntry& got) {
+  AppendAsFrame(out, FrameType::kResponse, request_id, got);
+}
+
+[[gnu::flatten]] std::optional<GotEntry> DecodeGot(std::string_view response) {
+  return DecodePoint<GotEntry>(response);
+}
+
+[[gnu::flatten]] std::optional<LogIndex> DecodeWritten(std::string_view response) {
+  const std::optional<PointWritten> put = DecodePoint<PointWritten>(response);
+  return put ? std::optional(put->version) : std::nullopt;
+}
+
+OwnedPointRequest::OwnedPointRequest(const PointRequest& point) : PointRequest(point) {
+  bytes_.reserve(shard_key.size() + sort_key.size() + (put ? put->value.size() : 0));
+  ForEachView(point, [this](std::string_view view) {
+    bytes_.insert(bytes_.end(), view.begin(), view.end());
   });
+  SetViews(bytes_.data(), this);
 }
 
 void PointRequests::Add(std::uint64_t id, const PointRequest& point) {
@@ -204,22 +302,13 @@ void PointRequests::Add(std::uint64_t id, const PointRequest& point) {
     bytes_.reserve(kUsualCount * 128);
   }
   kept_.push_back({id, point, bytes_.size()});
-  bytes_.append(point.shard_key).append(point.sort_key);
-  if (!point.put) return;
-  bytes_.append(point.put->value);
-  has_put_ = true;
+  ForEachView(point, [this](std::string_view view) { bytes_.append(view); });
+  if (point.put) has_put_ = true;
 }
 
 PointRequest PointRequests::operator[](std::size_t i) const {
   PointRequest point = kept_[i].point;
-  const char* next = bytes_.data() + kept_[i].begin;
-  const auto take_next = [&next](std::string_view* view) {
-    *view = {next, view->size()};
-    next += view->size();
-  };
-  take_next(&point.shard_key);
-  take_next(&point.sort_key);
-  if (point.put) take_next(&point.put->value);
+  SetViews(bytes_.data() + kept_[i].begin, &point);
   return point;
 }
 

@@ -1,7 +1,8 @@
-// The commonest requests, a get and a put of one key, read without protobuf's objects; and the
-// get's answer, written so (decision 0039).
+// The commonest requests, a get and a put of one key, and their answers, without protobuf's objects
+// (decision 0039).
 #pragma once
 
+#include <boost/container/small_vector.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -44,6 +45,9 @@ std::optional<PointRequest> DecodePointRequest(std::string_view request);
 proto::Request RequestOf(const PointRequest& point);
 /// What ViewOf makes of that request's write. It is a put.
 Write WriteOf(const PointRequest& point);
+/// The size of that request, and a frame with the bytes that protobuf would make of it.
+std::size_t PayloadBytes(const PointRequest& point);
+void AppendPointFrame(std::string* out, std::uint64_t request_id, const PointRequest& point);
 
 /// What a get has found of one key: a proto::Entry.
 struct GotEntry {
@@ -58,8 +62,24 @@ void FillEntry(const GotEntry& got, proto::Entry* entry);
 proto::Response ResponseOf(const GotEntry& got);
 /// The size of that answer, and a frame with the bytes that protobuf would make of it. The value
 /// has at most limits::kValueMax bytes.
-std::size_t ResponseBytes(const GotEntry& got);
-void AppendResponseFrame(std::string* out, std::uint64_t request_id, const GotEntry& got);
+std::size_t PayloadBytes(const GotEntry& got);
+void AppendPointFrame(std::string* out, std::uint64_t request_id, const GotEntry& got);
+
+/// Of the answer to a get, and to a put. None: the bytes are an error, say more than that, or are
+/// not as short as they could be. Protobuf judges those.
+std::optional<GotEntry> DecodeGot(std::string_view response);
+std::optional<LogIndex> DecodeWritten(std::string_view response);
+
+/// One with a copy of its keys and its value, as its client keeps it for all attempts.
+class OwnedPointRequest : public PointRequest {
+ public:
+  explicit OwnedPointRequest(const PointRequest& point);
+  OwnedPointRequest(const OwnedPointRequest&) = delete;
+  OwnedPointRequest& operator=(const OwnedPointRequest&) = delete;
+
+ private:
+  boost::container::small_vector<char, 160> bytes_;
+};
 
 /// Those that came together, with copies of their keys and values. Its const functions are
 /// thread-safe.

@@ -1,29 +1,55 @@
-// Any bytes as a request: what is taken for a point request is the same request to protobuf, and
-// the answer that is written in place is the one that protobuf would write.
+// Any bytes as a request and as a response: what is read in place is the same to protobuf, and what
+// is written in place is what protobuf would write.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/check.h"
 #include "wire/frame.h"
 #include "wire/point_request.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace ringfort;  // NOLINT: tests only
-  const auto point = wire::DecodePointRequest({reinterpret_cast<const char*>(data), size});
-  if (!point) return 0;
-  proto::Request request;
-  RF_CHECK(request.ParseFromArray(data, static_cast<int>(size)));
-  wire::PointRequests points;
-  points.Add(1, *point);
-  RF_CHECK(wire::RequestOf(points[0]).SerializeAsString() == request.SerializeAsString());
+namespace ringfort::wire {
+namespace {
 
-  const wire::GotEntry got{LogIndex(point->map_version), point->sort_key, point->timeout_ms};
+template <typename Message>
+void CheckRead(std::string_view bytes, const Message& read) {
+  Message twin;
+  RF_CHECK(twin.ParseFromString(std::string(bytes)));
+  RF_CHECK(read.SerializeAsString() == twin.SerializeAsString());
+}
+
+void CheckWritten(const auto& point, FrameType type, const google::protobuf::MessageLite& twin) {
   std::string in_place;
   std::string by_protobuf;
-  wire::AppendResponseFrame(&in_place, 1, got);
-  RF_CHECK(wire::AppendFrame(&by_protobuf, wire::FrameType::kResponse, 1, wire::ResponseOf(got)));
+  AppendPointFrame(&in_place, 1, point);
+  RF_CHECK(AppendFrame(&by_protobuf, type, 1, twin));
   RF_CHECK(in_place == by_protobuf);
+}
+
+void Check(std::string_view bytes) {
+  if (const std::optional<PointRequest> point = DecodePointRequest(bytes)) {
+    PointRequests points;
+    points.Add(1, *point);
+    CheckRead(bytes, RequestOf(points[0]));
+    CheckWritten(OwnedPointRequest(*point), FrameType::kRequest, RequestOf(*point));
+  }
+  if (const std::optional<GotEntry> got = DecodeGot(bytes)) {
+    CheckRead(bytes, ResponseOf(*got));
+    CheckWritten(*got, FrameType::kResponse, ResponseOf(*got));
+  }
+  if (const std::optional<LogIndex> version = DecodeWritten(bytes)) {
+    proto::Response read;
+    read.mutable_written()->set_version(version->value());
+    CheckRead(bytes, read);
+  }
+}
+
+}  // namespace
+}  // namespace ringfort::wire
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  ringfort::wire::Check({reinterpret_cast<const char*>(data), size});
   return 0;
 }

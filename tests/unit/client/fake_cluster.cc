@@ -14,7 +14,7 @@ class FakeCluster::Link final : public Channel {
   }
   ~Link() override { cluster_.links_.erase(this); }
 
-  RequestId Send(const proto::Request& request, Done done) override {
+  RequestId Send(wire::RequestView request, Done done) override {
     const RequestId id = ++last_id_;
     const std::uint32_t there = node();
     const bool other = expected_ != NodeId() && there != 0 && there != expected_.value();
@@ -24,7 +24,7 @@ class FakeCluster::Link final : public Channel {
                  Address(place_) + (other ? ": it is another node" : ": connection refused")};
     }
     waiting_[id] = {std::move(done), refusal.ok()};
-    InFlight in_flight{there, request, this, id};
+    InFlight in_flight{there, request.ToMessage(), this, id};
     cluster_.loop_.RunAt(cluster_.loop_.Now() + kOneWay, [&cluster = cluster_, in_flight, refusal] {
       if (refusal.ok()) return cluster.Arrive(in_flight);
       cluster.Answer(in_flight, refusal, kOneWay);
@@ -45,7 +45,7 @@ class FakeCluster::Link final : public Channel {
     return sent;
   }
 
-  void Complete(RequestId id, Result<proto::Response> response) {
+  void Complete(RequestId id, wire::Answer response) {
     const auto found = waiting_.find(id);
     if (found == waiting_.end()) return;
     const Done done = std::move(found->second.done);
@@ -116,8 +116,7 @@ std::size_t FakeCluster::CountArrivals(const std::function<bool(const Arrival&)>
   return static_cast<std::size_t>(std::count_if(arrivals.begin(), arrivals.end(), matches));
 }
 
-void FakeCluster::Answer(const InFlight& request, Result<proto::Response> response,
-                         Duration delay) {
+void FakeCluster::Answer(const InFlight& request, wire::Answer response, Duration delay) {
   loop_.RunAt(loop_.Now() + delay,
               [this, link = request.link, id = request.id, response = std::move(response)] {
                 if (links_.contains(link)) link->Complete(id, response);

@@ -118,7 +118,7 @@ class FakeCluster final : public Dialer {
   proto::Response ServeGet(const proto::Get& get) const;
   proto::Response ServeScan(const proto::Request& request) const;
   proto::Response Map() const;
-  void Answer(const InFlight& request, Result<proto::Response> response, Duration delay);
+  void Answer(const InFlight& request, wire::Answer response, Duration delay);
 
   VirtualLoop& loop_;
   std::set<std::uint32_t> dead_;

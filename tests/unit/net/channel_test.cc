@@ -125,6 +125,24 @@ TEST_F(ChannelTest, NoReceiveFindsNothing) {
   EXPECT_EQ(RunOn(&loop_, [] { return empty_receives; }), 0);
 }
 
+// Decision 0039. The first one waits for the handshake.
+TEST_F(ChannelTest, APointRequestGetsAPointResult) {
+  Channel* channel = Make();
+  std::unique_ptr<RawSocket> server;
+  const auto answers = std::make_shared<Mailbox<wire::Answer>>();
+  for (const std::uint32_t number : {1U, 2U}) {
+    RunOn(&loop_, [&] {
+      const wire::PointRequest put{1, ShardId(number), 1, "k", "", wire::PointPut()};
+      channel->Call(put, [answers](wire::Answer answer) { answers->Put(std::move(answer)); });
+    });
+    if (server == nullptr) server = Accept();
+    const auto [id, shard] = ReadRequest(server.get());
+    EXPECT_EQ(shard, number);
+    Respond(server.get(), id, number);
+    EXPECT_EQ(answers->Next().value().point.value().version, LogIndex(number));
+  }
+}
+
 // The kernel tells of both in one event, and the first receive shows only the answer.
 TEST_F(ChannelTest, AnEndThatCameWithTheLastAnswerIsSeen) {
   Channel* channel = Make();
@@ -266,8 +284,8 @@ TEST_F(ChannelTest, BehindAServerThatDoesNotReadOnlyWhatTheSocketTookIsUnknown) 
 TEST_F(ChannelTest, WhatLeavesBeforeAGoodbyeIsUnknown) {
   Channel* channel = Make();
   RunOn(&loop_, [&] {
-    channel->Call({}, [&](const Answer& /*first*/) {
-      channel->Call({}, [this](Answer second) { answers_.Put(std::move(second)); });
+    channel->Call(proto::Request(), [&](const Answer& /*first*/) {
+      channel->Call(proto::Request(), [this](Answer second) { answers_.Put(std::move(second)); });
     });
   });
   const auto server = Accept();
@@ -287,7 +305,7 @@ TEST_F(ChannelTest, ACallThatFailsWithOthersCannotBeCancelledByThem) {
   std::uint64_t calls[2] = {};
   RunOn(&loop_, [&] {
     for (const int i : {0, 1}) {
-      calls[i] = channel->Call({}, [&, i](Answer answer) {
+      calls[i] = channel->Call(proto::Request(), [&, i](Answer answer) {
         EXPECT_FALSE(channel->Cancel(calls[1 - i]));
         answers_.Put(std::move(answer));
       });

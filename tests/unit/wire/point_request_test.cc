@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "ringfort/limits.h"
+#include "wire/exchange.h"
 #include "wire/frame.h"
 
 namespace ringfort::wire {
@@ -133,11 +134,84 @@ TEST(PointRequest, ItsAnswerHasTheBytesThatProtobufWrites) {
     const std::string value(AnyNumber(&random) % 100'000, 'v');
     const GotEntry got =
         id == 0 ? GotEntry() : GotEntry{LogIndex(AnyNumber(&random)), value, AnyNumber(&random)};
-    EXPECT_EQ(ResponseBytes(got), ResponseOf(got).ByteSizeLong());
-    AppendResponseFrame(&in_place, id, got);
+    EXPECT_EQ(PayloadBytes(got), ResponseOf(got).ByteSizeLong());
+    AppendPointFrame(&in_place, id, got);
     ASSERT_TRUE(AppendFrame(&twin, FrameType::kResponse, id, ResponseOf(got)));
   }
   EXPECT_TRUE(in_place == twin);
+}
+
+TEST(PointRequest, AClientsCopyHasTheBytesThatProtobufWrites) {
+  Random random(1);
+  std::string in_place;
+  std::string twin;
+  for (std::uint64_t id = 0; id < 600; ++id) {
+    const proto::Request request = id % 2 == 0 ? AnyGet(&random) : AnyPut(&random);
+    std::string bytes = request.SerializeAsString();
+    const OwnedPointRequest point(DecodePointRequest(bytes).value());
+    bytes.assign(bytes.size(), '?');  // The caller uses its buffers again.
+    EXPECT_EQ(PayloadBytes(point), bytes.size());
+    AppendPointFrame(&in_place, id, point);
+    ASSERT_TRUE(AppendFrame(&twin, FrameType::kRequest, id, request));
+  }
+  EXPECT_TRUE(in_place == twin);
+}
+
+using Form = RequestView::Form;
+
+proto::Response ResponseTo(Form asked, const PointResult& result) {
+  if (asked == Form::kPointGet) return ResponseOf({result.version, result.value, result.ttl_ms});
+  proto::Response response;
+  response.mutable_written()->set_version(result.version.value());
+  return response;
+}
+
+/// Expects that they mean the same as to protobuf, whichever way they are read.
+bool IsReadInPlace(const std::string& bytes, Form asked) {
+  Answer answer{proto::Response()};
+  proto::Response twin;
+  const bool is_valid = twin.ParseFromString(bytes);
+  EXPECT_EQ(ReadAnswer(bytes, asked, &answer), is_valid);
+  if (!is_valid) return false;
+  const proto::Response read = answer.point ? ResponseTo(asked, *answer.point) : *answer;
+  EXPECT_EQ(read.SerializeAsString(), twin.SerializeAsString());
+  return answer.point.has_value();
+}
+
+TEST(PointAnswer, IsWhatProtobufReads) {
+  Random random(1);
+  for (int i = 0; i < 20'000; ++i) {
+    const Form asked = i % 2 == 0 ? Form::kPointGet : Form::kPointPut;
+    const PointResult result{LogIndex(AnyNumber(&random) | 1),
+                             std::string(AnyNumber(&random) % 200, 'v'), AnyNumber(&random)};
+    std::string bytes = ResponseTo(asked, result).SerializeAsString();
+    ASSERT_TRUE(IsReadInPlace(bytes, asked));
+    bytes[random.Below(bytes.size())] = static_cast<char>(random.Below(random.OneIn(2) ? 48 : 256));
+    if (random.OneIn(4)) bytes.resize(random.Below(bytes.size()));
+    IsReadInPlace(bytes, asked);
+  }
+  EXPECT_TRUE(IsReadInPlace(ResponseOf({}).SerializeAsString(), Form::kPointGet)) << "not found";
+}
+
+TEST(PointAnswer, AnythingMoreIsLeftToProtobuf) {
+  using Change = std::function<void(proto::Response&)>;
+  for (const Form asked : {Form::kPointGet, Form::kPointPut}) {
+    const proto::Response plain = ResponseTo(asked, {LogIndex(7), "v"});
+    for (const Change& change :
+         std::vector<Change>{[](auto& response) { response.mutable_error()->set_code(1); },
+                             [](auto& response) { response.add_trace(); },
+                             [](auto& response) { response.mutable_got()->add_entries(); },
+                             [](auto& response) { response.mutable_got()->clear_entries(); },
+                             [](auto& response) { response.mutable_written()->add_counters(1); }}) {
+      proto::Response response = plain;
+      change(response);
+      EXPECT_FALSE(IsReadInPlace(response.SerializeAsString(), asked));
+    }
+    const std::string one = plain.SerializeAsString();
+    EXPECT_FALSE(IsReadInPlace(one + one, asked));
+    EXPECT_FALSE(IsReadInPlace(one + "\x28\x01", asked)) << "a field of a later release";
+    EXPECT_FALSE(IsReadInPlace(one, Form::kMessage)) << "its caller reads the response";
+  }
 }
 
 }  // namespace
