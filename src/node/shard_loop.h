@@ -288,10 +288,9 @@ class ShardLoop final : public replica::Host {
     MonotonicTime heartbeat_at = kNever;
     /// The newest connection to it that the replicas know of.
     env::DialNumber dial;
-    /// At the last look. Each wakes everybody when it becomes true.
+    /// Each is set by a look, which wakes everybody then, and cleared when the peer is heard.
     bool is_heartbeat_overdue = false;
-    bool is_acknowledgement_overdue = false;
-    /// Shards may have quiesced without it: its next acknowledgement wakes everybody.
+    /// Shards may have quiesced without it: its next acknowledgement wakes everybody, too.
     bool is_unreachable = false;
     /// Of the pass that is being sent; kept for its memory.
     std::vector<wire::ShardMessage> batch;

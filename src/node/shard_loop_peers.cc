@@ -11,15 +11,15 @@ namespace ringfort::node {
 MonotonicTime ShardLoop::LookAtPeers(MonotonicTime now) {
   MonotonicTime next = kForever;
   const auto look = [&](MonotonicTime heard_at, bool* is_overdue) {
-    const bool was_overdue = std::exchange(*is_overdue, IsOverdue(heard_at, now));
-    if (*is_overdue && !was_overdue) ActivateAll();
-    if (*is_overdue || heard_at == kNever) return;
-    next = std::min(next, heard_at + options_.peer_unheard_max + Duration(1));
+    if (IsOverdue(heard_at, now)) {
+      if (!std::exchange(*is_overdue, true)) ActivateAll();
+    } else if (heard_at != kNever) {
+      next = std::min(next, heard_at + options_.peer_unheard_max + Duration(1));
+    }
   };
   for (auto& [node, peer] : peers_) {
     look(peer.heartbeat_at, &peer.is_heartbeat_overdue);
-    look(peer.acknowledged_at, &peer.is_acknowledgement_overdue);
-    if (IsOverdue(std::max(peer.acknowledged_at, made_at_), now)) peer.is_unreachable = true;
+    look(std::max(peer.acknowledged_at, made_at_), &peer.is_unreachable);
   }
   return next;
 }
@@ -119,6 +119,7 @@ void ShardLoop::OnHeartbeat(NodeId from, MonotonicTime at, LedShardsPtr led, Led
   peer.named = std::move(named);
   peer.heartbeat_at = at;
   peer.heartbeat_as = ++heard_;
+  peer.is_heartbeat_overdue = false;
 }
 
 void ShardLoop::OnUnlisted(NodeId from, const LedShards& unlisted) {

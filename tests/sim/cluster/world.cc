@@ -46,6 +46,7 @@ node::NodeOptions NodeOptionsOf(Random& random) {
   options.replica.raft.append_bytes_max = 500;
   options.replica.raft.window_bytes_max = 2000;
   options.shard_loop.message_bytes_max = 1000;
+  options.shard_loop.slice_replicas = 2;
   options.log_compactor.interval = 200ms;
   options.log_compactor.log_bytes_max = 20'000;
   return options;

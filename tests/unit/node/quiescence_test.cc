@@ -64,6 +64,24 @@ TEST_F(QuiescedFollower, WhoIsNotListedIsNotSilent) {
   EXPECT_FALSE(world_.is_quiesced());
 }
 
+// The run: a silent primary is heard once more, and the shard quiesces. The loop hangs before its
+// next look at the peers. That look found the primary as overdue as the one before, and woke
+// nobody.
+TEST_F(QuiescedFollower, ASilenceThatEndedAndBeganBetweenTwoLooksEndsInAnElection) {
+  Quiesce();
+  world_.loop().Pass(ShardLoopOptions().peer_unheard_max);
+  ASSERT_FALSE(world_.is_quiesced());
+  const MonotonicTime look = NextMultiple(world_.loop().Now(), ShardLoopOptions().watch_interval);
+  world_.Follow(2, Term(3));
+  world_.Beat(2, list_, 50ms);
+  ASSERT_TRUE(world_.is_quiesced());
+  ASSERT_LT(world_.loop().Now(), look);
+  world_.Sent(RaftKind::kVoteRequest);
+  world_.loop().Hang(1s);
+  world_.loop().Pass(2s);
+  EXPECT_GT(world_.Sent(RaftKind::kVoteRequest), 0);
+}
+
 TEST_F(QuiescedFollower, AnotherPeersSilenceDoesNot) {
   Quiesce();
   world_.shards().OnHeartbeat(NodeId(3), world_.loop().Now(), LoneLoop::Nothing(),
