@@ -208,8 +208,10 @@ TEST_F(Recovery, FromOneNodeOfThree) {
   }
   EXPECT_TRUE(client.NodeStatus(3)->void_copies.empty());
   EXPECT_EQ(Ctl({"shard", "0", "discard-void", "--node=3", "--yes"}).code, 1) << "there is none";
-  ASSERT_TRUE(Eventually(seconds(90), [&] { return IsWhole(client, {}); }))
-      << Ctl({"top", "--once"}).out;
+  // Until the first move is planned, the cluster is whole without it.
+  ASSERT_TRUE(Eventually(seconds(90), [&] {
+    return !client.NodeStatus(3)->replicas.empty() && IsWhole(client, {});
+  })) << Ctl({"top", "--once"}).out;
   EXPECT_FALSE(client.NodeStatus(3)->replicas.empty());
   ExpectAll(client);
 }

@@ -108,6 +108,8 @@ class BenchTest(unittest.TestCase):
                 ran = cluster.Bench("pattern", f"--name={name}", "--outstanding=256", "--seconds=1s", "--timeout=30s")
                 self.assertEqual(ran["errors"], {})
                 self.assertGreater(ran["rounds_per_second"], 0)
+                # Also waits for the writes that it left: under a sanitizer, one of 8 MiB outlasts the next pattern.
+                cluster.Ctl("verify", "--timeout=60s")
 
     def test_what_is_loaded_has_the_time_to_live(self):
         with Cluster(shards=4) as cluster:
