@@ -133,7 +133,8 @@ DEFINE_uint32(client_connections, 0, "so many connections each client may have h
 DEFINE_uint32(nodes_on_machine, 1, "how many nodes share the memory that --memory_mb=0 stands for");
 DEFINE_uint32(cache_mb, 0, "block cache for all shards, in MiB; 0: two fifths of --memory_mb");
 DEFINE_uint32(write_buffer_mb, 0,
-              "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256");
+              "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256. Less "
+              "makes the start after a crash faster, and writes slower");
 DEFINE_uint32(background_mb_per_s, 256,
               "flushes, compactions, and the reading and writing of snapshots' files, all shards "
               "together, in MiB a second, 8 to 1048576. Flushes come first; too little for what is "
@@ -319,7 +320,8 @@ Status CheckRanges() {
   return Status::Ok();
 }
 
-// A start reads each segment into memory. And one that finds no room on the disk ends the node.
+// Earlier releases read a whole segment into memory at a start. And one that finds no room on the
+// disk ends the node.
 Status CheckSegment(std::uint64_t memory_mb) {
   constexpr std::uint64_t kAlwaysMb = 64;
   const std::uint64_t most =

@@ -8,7 +8,7 @@ namespace ringfort::wal {
 namespace {
 
 /// A gap of other shards' records is read along up to this size: cheaper than another system call.
-constexpr std::uint64_t kGapBytesMax = 16 << 10;
+constexpr std::uint64_t kGapBytesMax = 4 << 10;
 constexpr std::uint64_t kSpanBytesMax = 1 << 20;
 
 std::uint64_t EndOf(const PlacedEntry& entry) {
@@ -35,16 +35,18 @@ Result<std::vector<raft::Entry>> ReadEntries(ShardId shard,
                                              const std::vector<PlacedEntry>& placed) {
   std::vector<raft::Entry> entries;
   entries.reserve(placed.size());
-  std::string span;
+  std::string buffer;
   for (std::size_t first = 0; first < placed.size();) {
     const std::size_t length = SpanLength(placed, first);
     const Segment& segment = *placed[first].segment;
     const std::uint64_t start = placed[first].position.offset;
-    span.resize(EndOf(placed[first + length - 1]) - start);
-    if (Status read = segment.file.ReadAt(start, span.data(), span.size()); !read.ok()) return read;
+    const std::size_t span_bytes = EndOf(placed[first + length - 1]) - start;
+    if (buffer.size() < span_bytes) buffer.resize(span_bytes);
+    if (Status read = segment.file.ReadAt(start, buffer.data(), span_bytes); !read.ok())
+      return read;
+    const std::string_view span(buffer.data(), span_bytes);
     for (std::size_t i = first; i < first + length; ++i) {
-      const std::string_view bytes =
-          std::string_view(span).substr(placed[i].position.offset - start);
+      const std::string_view bytes = span.substr(placed[i].position.offset - start);
       const std::optional<Record> record = DecodeRecord(bytes, segment.seed);
       if (!record || record->type != RecordType::kEntry || record->shard != shard ||
           record->index != placed[i].index || record->term != placed[i].term) {

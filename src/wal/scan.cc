@@ -2,11 +2,17 @@
 #include "wal/scan.h"
 
 #include <algorithm>
+#include <cstring>
+#include <utility>
 
 #include "base/hash.h"
 
 namespace ringfort::wal {
 namespace {
+
+/// Read at a time, unless a batch is larger. It is still in the processor's cache when it is
+/// hashed.
+constexpr std::size_t kWindowBytes = 256 << 10;
 
 class Scan {
  public:
@@ -18,18 +24,17 @@ class Scan {
  private:
   Status ReadNote();
   Status ListSegments();
-  Status ReadSegment(std::uint64_t sequence);
+  Status OpenSegment(std::uint64_t sequence);
   void CheckHeader(const SegmentHeader& header, std::uint64_t sequence, std::uint64_t file_bytes);
   Status WalkBatches();
   /// False: the batch, and what follows it, does not count.
-  Result<bool> WalkRecords(const BatchHeader& batch);
-  void JudgeEnd();
+  Result<bool> WalkRecords(const BatchHeader& batch, std::string_view body);
+  Status JudgeEnd();
   void Damage(std::uint64_t offset, std::string what);
 
   [[nodiscard]] bool damaged() const { return result_.verdict == Verdict::kDamaged; }
-  [[nodiscard]] std::string_view rest() const {
-    return std::string_view(contents_).substr(std::min<std::size_t>(position_, contents_.size()));
-  }
+  /// So many bytes of the segment, or those up to its end. Good until the next call.
+  Result<std::string_view> Read(std::uint64_t offset, std::size_t count);
 
   Directory& directory_;
   std::optional<Incarnation> incarnation_;
@@ -39,7 +44,12 @@ class Scan {
 
   // The segment that is looked at.
   std::string path_;
-  std::string contents_;
+  File file_;
+  std::uint64_t file_bytes_ = 0;
+  /// The bytes of the file from window_begin_ to before window_end_, and perhaps more room.
+  std::string window_;
+  std::uint64_t window_begin_ = 0;
+  std::uint64_t window_end_ = 0;
   SegmentHeader header_;
   std::uint64_t seed_ = 0;
   std::uint64_t position_ = 0;
@@ -74,11 +84,11 @@ Result<ScanResult> Scan::Run() {
   }
   for (const std::uint64_t sequence : sequences_) {
     if (damaged()) break;
-    if (Status status = ReadSegment(sequence); !status.ok()) return status;
+    if (Status status = OpenSegment(sequence); !status.ok()) return status;
     if (damaged()) break;
     if (Status status = WalkBatches(); !status.ok()) return status;
   }
-  if (!damaged()) JudgeEnd();
+  if (Status status = damaged() ? Status::Ok() : JudgeEnd(); !status.ok()) return status;
   if (!damaged() && result_.next_batch > 1 &&
       result_.next_batch == result_.segments.front().first_batch) {
     // [log.states-kept]
@@ -114,15 +124,36 @@ Status Scan::ListSegments() {
   return Status::Ok();
 }
 
-Status Scan::ReadSegment(std::uint64_t sequence) {
+Result<std::string_view> Scan::Read(std::uint64_t offset, std::size_t count) {
+  const std::uint64_t end = std::min(offset + count, file_bytes_);
+  if (offset >= end) return std::string_view();
+  if (offset < window_begin_ || end > window_end_) {
+    const std::size_t kept =
+        offset >= window_begin_ && offset < window_end_ ? window_end_ - offset : 0;
+    if (kept > 0) std::memmove(window_.data(), &window_[offset - window_begin_], kept);
+    const std::size_t bytes = std::clamp(offset + kWindowBytes, end, file_bytes_) - offset;
+    if (window_.size() < bytes) window_.resize(bytes);
+    if (Status read = file_.ReadAt(offset + kept, &window_[kept], bytes - kept); !read.ok()) {
+      return read;
+    }
+    window_begin_ = offset;
+    window_end_ = offset + bytes;
+  }
+  return std::string_view(window_).substr(offset - window_begin_, end - offset);
+}
+
+Status Scan::OpenSegment(std::uint64_t sequence) {
   path_ = directory_.PathOf(SegmentName(sequence));
-  const Result<File> file = File::Open(path_, /*writable=*/false);
+  Result<File> file = File::Open(path_, /*writable=*/false);
   if (!file.ok()) return file.status();
   const Result<std::uint64_t> size = file->size_bytes();
   if (!size.ok()) return size.status();
-  contents_.resize(std::min<std::uint64_t>(*size, kSegmentHeaderBytes));
-  if (Status read = file->ReadAt(0, contents_.data(), contents_.size()); !read.ok()) return read;
-  const Result<SegmentHeader> header = DecodeSegmentHeader(contents_);
+  file_ = *std::move(file);
+  file_bytes_ = *size;
+  window_begin_ = window_end_ = 0;
+  const Result<std::string_view> block = Read(0, kSegmentHeaderBytes);
+  if (!block.ok()) return block.status();
+  const Result<SegmentHeader> header = DecodeSegmentHeader(*block);
   if (!header.ok() && header.status().code() != Code::kCorruption) {
     return {header.status().code(), path_ + ": " + header.status().message()};
   }
@@ -135,8 +166,6 @@ Status Scan::ReadSegment(std::uint64_t sequence) {
   }
   CheckHeader(*header, sequence, *size);
   if (damaged()) return Status::Ok();
-  contents_.resize(*size);
-  if (Status read = file->ReadAt(0, contents_.data(), contents_.size()); !read.ok()) return read;
   header_ = *header;
   seed_ = header_.seed();
   position_ = kSegmentHeaderBytes;
@@ -176,14 +205,15 @@ void Scan::CheckHeader(const SegmentHeader& header, std::uint64_t sequence,
 
 Status Scan::WalkBatches() {
   while (true) {
-    const std::string_view bytes = rest();
-    const std::optional<BatchHeader> batch = DecodeBatchHeader(bytes, header_, seed_);
+    const Result<std::string_view> head = Read(position_, kBatchHeaderBytes);
+    if (!head.ok()) return head.status();
+    const std::optional<BatchHeader> batch = DecodeBatchHeader(*head, header_, seed_);
     if (!batch || batch->number != result_.next_batch) return Status::Ok();
-    if (bytes.size() - kBatchHeaderBytes < batch->body_bytes || batch->body_bytes % 8 != 0)
-      return Status::Ok();
-    const std::string_view body = bytes.substr(kBatchHeaderBytes, batch->body_bytes);
-    if (Hash64(body, seed_) != batch->body_checksum) return Status::Ok();
-    const Result<bool> counts = WalkRecords(*batch);
+    const Result<std::string_view> body = Read(position_ + kBatchHeaderBytes, batch->body_bytes);
+    if (!body.ok()) return body.status();
+    if (body->size() < batch->body_bytes || batch->body_bytes % 8 != 0) return Status::Ok();
+    if (Hash64(*body, seed_) != batch->body_checksum) return Status::Ok();
+    const Result<bool> counts = WalkRecords(*batch, *body);
     if (!counts.ok()) return counts.status();
     if (!*counts) return Status::Ok();
     position_ += kBatchHeaderBytes + batch->body_bytes;
@@ -191,15 +221,12 @@ Status Scan::WalkBatches() {
   }
 }
 
-Result<bool> Scan::WalkRecords(const BatchHeader& batch) {
+Result<bool> Scan::WalkRecords(const BatchHeader& batch, std::string_view body) {
   RecordPlace place{&header_, &batch, position_, position_ + kBatchHeaderBytes,
                     batch.number == result_.segments.front().first_batch};
-  const std::uint64_t end = place.offset + batch.body_bytes;
   std::uint32_t records = 0;
-  while (place.offset < end) {
-    const std::string_view bytes =
-        std::string_view(contents_).substr(place.offset, end - place.offset);
-    const std::optional<Record> record = DecodeRecord(bytes, seed_);
+  while (!body.empty()) {
+    const std::optional<Record> record = DecodeRecord(body, seed_);
     if (!record) {
       Damage(place.offset, "there should be a record of batch " + Number(batch.number));
       return false;
@@ -213,6 +240,7 @@ Result<bool> Scan::WalkRecords(const BatchHeader& batch) {
       return false;
     }
     place.offset += record->stored_bytes();
+    body.remove_prefix(record->stored_bytes());
     ++records;
   }
   if (records == batch.records) return true;
@@ -222,33 +250,38 @@ Result<bool> Scan::WalkRecords(const BatchHeader& batch) {
 }
 
 /// The walk has stopped at `position_` of the last segment, where batch `next_batch` would begin.
-void Scan::JudgeEnd() {
+Status Scan::JudgeEnd() {
+  const Result<std::string_view> terminator = Read(position_, kTerminatorBytes);
+  if (!terminator.ok()) return terminator.status();
+  const bool zeros = terminator->find_first_not_of('\0') == std::string_view::npos;
   const std::uint64_t next = result_.next_batch;
   // What lies behind the end is of earlier uses of the file, unless it carries this segment's
   // number.
   bool later_batch = false;
   std::uint64_t synced_through = 0;
   std::uint64_t witness = 0;
-  for (std::uint64_t at = position_; at + kBatchHeaderBytes <= contents_.size(); at += 8) {
-    const std::string_view bytes = std::string_view(contents_).substr(at, kBatchHeaderBytes);
-    const std::optional<BatchHeader> batch = DecodeBatchHeader(bytes, header_, seed_);
-    if (!batch || batch->number < next) continue;
-    later_batch = true;
-    if (batch->synced_through > synced_through) {
-      synced_through = batch->synced_through;
-      witness = batch->number;
+  for (std::uint64_t at = position_; at + kBatchHeaderBytes <= file_bytes_;) {
+    const Result<std::string_view> rest = Read(at, kWindowBytes);
+    if (!rest.ok()) return rest.status();
+    for (std::string_view bytes = *rest; bytes.size() >= kBatchHeaderBytes;
+         bytes.remove_prefix(8), at += 8) {
+      const std::optional<BatchHeader> batch = DecodeBatchHeader(bytes, header_, seed_);
+      if (!batch || batch->number < next) continue;
+      later_batch = true;
+      if (batch->synced_through > synced_through) {
+        synced_through = batch->synced_through;
+        witness = batch->number;
+      }
     }
   }
   if (synced_through >= next) {
-    return Damage(position_, "batch " + Number(next) + " is broken, though batch " +
-                                 Number(witness) + " behind it says that it was synced");
+    Damage(position_, "batch " + Number(next) + " is broken, though batch " + Number(witness) +
+                          " behind it says that it was synced");
+  } else if (result_.note->synced_through >= next) {
+    Damage(position_, "the log ends before batch " + Number(next) + ", but batch " +
+                          Number(result_.note->synced_through) + " is known to be synced");
   }
-  if (result_.note->synced_through >= next) {
-    return Damage(position_, "the log ends before batch " + Number(next) + ", but batch " +
-                                 Number(result_.note->synced_through) + " is known to be synced");
-  }
-  const std::string_view terminator = rest().substr(0, kTerminatorBytes);
-  const bool zeros = terminator.find_first_not_of('\0') == std::string_view::npos;
+  if (damaged()) return Status::Ok();
   result_.verdict = zeros && !later_batch ? Verdict::kClean : Verdict::kTorn;
   result_.path = path_;
   result_.offset = position_;
@@ -256,6 +289,7 @@ void Scan::JudgeEnd() {
     result_.what =
         "batch " + Number(next) + " is there only in part, and is not known to be synced";
   }
+  return Status::Ok();
 }
 
 void Scan::Damage(std::uint64_t offset, std::string what) {

@@ -220,6 +220,28 @@ TEST_F(RecoveryTest, AFlippedByteInMidLogIsDamageEvenWithAnOldNote) {
   EXPECT_THAT(status.message(), HasSubstr("behind it says that it was synced"));
 }
 
+// A start reads 256 KiB at a time.
+TEST_F(RecoveryTest, BatchesAreFoundWhereverAReadEnds) {
+  for (std::size_t bytes = (256 << 10) - 200; bytes < (256 << 10) + 16; bytes += 8) {
+    SCOPED_TRACE(bytes);
+    Options options = SmallLog(scratch_.PathOf(std::to_string(bytes)), &disk_);
+    options.segment_bytes = 1 << 20;
+    std::unique_ptr<Wal> wal = Wal::Open(options).value();
+    const std::string note = LoadImage(options.dir).at("synced");
+    Append(*wal, 1, 1, bytes - kSegmentHeaderBytes);
+    Append(*wal, 2, 3, bytes);
+    wal.reset();
+    Image image = LoadImage(options.dir);
+    EXPECT_EQ(LastOf(Wal::Open(options).value()->TakeRecovery()), LogIndex(3));
+
+    // Only the third batch tells that the second was synced.
+    image["synced"] = note;
+    image[LastSegment(image)][bytes + 1000] ^= 1;
+    StoreImage(image, options.dir);
+    EXPECT_THAT(Wal::Open(options).status().message(), HasSubstr("says that it was synced"));
+  }
+}
+
 TEST_F(RecoveryTest, MissingSegmentsAreDamage) {
   Write(80);  // Four segments or more.
   const Image whole = LoadImage(dir_);
