@@ -30,6 +30,7 @@ Raft::Raft(Options options, ReplicaId self, Restored restored, Random random, Mo
       commit_(restored.applied),
       applied_(restored.applied),
       durable_(restored.last),
+      last_at_start_(restored.last),
       replicated_to_all_(log_.base().index),
       lockout_(now + options.longest_promise) {
   RF_CHECK(applied_ >= log_.base().index && applied_ <= log_.last_index());
@@ -48,8 +49,13 @@ bool Raft::MayVote() const {
   return IsVoter(members(), self_);
 }
 
+bool Raft::IsReplaying() const {
+  return applied_ < std::min(commit_, last_at_start_) && !damaged_;
+}
+
 // A new primary tells a stale commit index until it has committed in its own term.
 bool Raft::HasCaughtUp() const {
+  if (IsReplaying()) return false;
   if (role_ == Role::kPrimary) return serving();
   return MayVote() && !suspect() && !diverged() && following_.commit_to_reach &&
          commit_ >= *following_.commit_to_reach &&

@@ -226,9 +226,12 @@ class Raft {
   [[nodiscard]] bool LeadsCaughtUp() const {
     return role_ == Role::kPrimary && applied_ + 1 >= leading_.term_start;
   }
-  /// A voter that has had, at some moment of this term, all that it knew to be committed. It says
-  /// nothing of what is applied, and no rule of safety rests on it.
+  /// A voter that has had, at some moment of this term, all that it knew to be committed, and whose
+  /// replay is over. No rule of safety rests on it.
   [[nodiscard]] bool HasCaughtUp() const;
+  /// It has yet to apply committed entries that its log had at its start [log.replay]. Never of a
+  /// damaged one, which may not be able to.
+  [[nodiscard]] bool IsReplaying() const;
   /// The term in which this follower follows a primary [liveness.follow]: term synced, and the
   /// primary told.
   [[nodiscard]] std::optional<Term> follows() const {
@@ -379,6 +382,7 @@ class Raft {
   LogIndex applied_;
   /// The log is synced here up to this index. Decreases only when a suffix is replaced.
   LogIndex durable_;
+  LogIndex last_at_start_;
   LogIndex replicated_to_all_;
   /// The state machine's data are damaged; and a snapshot would be taken in place of them.
   bool damaged_ = false;

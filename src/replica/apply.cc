@@ -169,6 +169,9 @@ void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, 
   };
   auto work = std::make_shared<Work>();
   work->entries.assign(entries.begin(), entries.end());
+  // Nobody waits for followers that replay: all of the node's share one turn [log.replay].
+  const void* asker = this;
+  if (raft_.IsReplaying() && raft_.role() != raft::Role::kPrimary) asker = log_;
   InPool(
       [this, self = shared_from_this(), work, first, last] {
         if (work->entries.empty()) {
@@ -199,7 +202,7 @@ void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, 
         InstallImport();
         host_->Wake(this);
       },
-      Pool::kApplies);
+      Pool::kApplies, asker);
 }
 
 // An error of a write is final. What cannot be read is this replica's own trouble: nothing more is

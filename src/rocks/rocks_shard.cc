@@ -28,6 +28,10 @@ constexpr std::size_t kRecordOverhead = 16;
 /// What an entry of a memtable takes beside its bytes.
 constexpr std::size_t kMemtableOverhead = 48;
 
+/// What a log entry without a mutation counts for, such as a condition that failed. A start replays
+/// it all the same, as it does a small put.
+constexpr std::uint64_t kNoChangeBytes = 160;
+
 /// A larger value costs more to copy than to insert.
 constexpr std::size_t kRecentValueBytesMax = 2048;
 
@@ -358,6 +362,11 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
   if (!changing) return Busy();
   if (!mutations.empty()) {
     if (Status status = Store(mutations, may_wait); !status.ok()) return status;
+  }
+  if (const std::uint64_t entries = applied.index - applied_.index; entries > mutations.size()) {
+    const std::uint64_t bytes = (entries - mutations.size()) * kNoChangeBytes;
+    no_change_bytes_ += bytes;
+    CountUnflushed(static_cast<std::int64_t>(bytes));
   }
   {
     const std::lock_guard guard(mutex_);

@@ -97,6 +97,8 @@ class RocksShard final : public storage::ShardData,
   };
   /// Not on a loop.
   [[nodiscard]] Unflushed unflushed() const;
+  /// As the FlushPolicy counts them: with the entries that changed nothing.
+  [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
   /// The shard's time; 0 before the first Apply. Not on a loop.
   [[nodiscard]] ShardTime time() const;
 
@@ -116,7 +118,6 @@ class RocksShard final : public storage::ShardData,
   static Result<storage::Applied> ReadApplied(ShardPlace place, rocksdb::ReadTier tier);
 
   // FlushPolicy::Member
-  [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
   void TryFlush() override;
   // Drainer::Member
   Drainer::Next DrainPiece() override;
@@ -198,6 +199,8 @@ class RocksShard final : public storage::ShardData,
   std::uint64_t unflushed_deletes_ = 0;          // Guarded by applying_.
   mutable DeletedRanges unflushed_ranges_;       // Guarded by applying_.
   mutable std::uint64_t unflushed_entries_ = 0;  // Guarded by applying_.
+  /// The part of unflushed_bytes_ that takes no room. Guarded by applying_.
+  std::uint64_t no_change_bytes_ = 0;
   /// Dead entries that deletes of ranges have come past since the last flush.
   mutable std::uint64_t passed_by_deletes_ = 0;  // Guarded by applying_.
   mutable bool hides_many_ = false;              // Guarded by state_mutex_.

@@ -103,6 +103,7 @@ Status RocksShard::BeginFlush(bool may_wait) {
     return error;
   }
   CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
+  no_change_bytes_ = 0;
   unflushed_deletes_ = 0;
   unflushed_ranges_ = {};
   unflushed_entries_ = 0;

@@ -264,7 +264,8 @@ std::uint64_t RocksShard::size_bytes() const {
 
 RocksShard::Unflushed RocksShard::unflushed() const {
   const std::lock_guard lock(applying_);
-  return {unflushed_bytes_, unflushed_deletes_, unflushed_ranges_.size(), IsFlushing()};
+  return {unflushed_bytes_ - no_change_bytes_, unflushed_deletes_, unflushed_ranges_.size(),
+          IsFlushing()};
 }
 
 ShardTime RocksShard::time() const {

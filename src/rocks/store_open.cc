@@ -1,6 +1,8 @@
 // How the store opens its directory, finds out whose it is, and closes it.
 #include <chrono>
 #include <filesystem>
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -29,6 +31,9 @@ constexpr std::string_view kFormatKey = "format";
 constexpr std::string_view kFormat = "1";
 /// What an opened store writes beside its manifest: small files, and lines of RocksDB's own log.
 constexpr std::uint64_t kOpeningBytes = std::uint64_t{512} << 10;
+/// At a close, the compaction after such a flush is left to the next start: it would take the time
+/// of the other flushes. To tell RocksDB so costs as much as a small flush.
+constexpr std::uint64_t kLargeFlushBytes = std::uint64_t{1} << 20;
 
 /// Says it in our words when the directory is another's: RocksDB's own error does not.
 Status CheckUnlocked(const std::string& dir) {
@@ -263,14 +268,23 @@ RocksStore::~RocksStore() {
 
 void RocksStore::FlushBeforeClose() {
   const auto deadline = std::chrono::steady_clock::now() + options_.flush_on_close_for;
+  // The time may not be enough for all: first those whose replay would take longest.
+  std::multimap<std::uint64_t, RocksShard*, std::greater<>> shards;
   for (const auto& [name, family] : families_) {
-    if (family.shard == nullptr) continue;
+    if (family.shard != nullptr)
+      shards.emplace(family.shard->unflushed_bytes(), family.shard.get());
+  }
+  for (const auto& [unflushed_bytes, shard] : shards) {
     if (!health().ok() || std::chrono::steady_clock::now() >= deadline) return;
     std::uint64_t bytes = 0;
-    db_->GetIntProperty(family.handle, rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+    db_->GetIntProperty(shard->family(), rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
     // What is not flushed is replayed from the log.
-    if (FreeBytes(options_.dir) < bytes + 2 * kLeftFreeBytes) return;
-    family.shard->FlushUntil(deadline).IgnoreError();
+    if (FreeBytes(options_.dir) < bytes + 2 * kLeftFreeBytes) continue;
+    if (unflushed_bytes >= kLargeFlushBytes) {
+      db_->SetOptions(shard->family(), {{"disable_auto_compactions", "true"}})
+          .PermitUncheckedError();
+    }
+    shard->FlushUntil(deadline).IgnoreError();
   }
 }
 

@@ -34,6 +34,8 @@ LoneReplica::LoneReplica(LoneReplicaSetup setup)
   creation.hard_state = raft::HardState();
   creation.base = EmptyLog(setup.voters);
   creation.generation = kGeneration;
+  creation.entries = setup.entries;
+  if (!setup.entries.empty()) creation.hard_state->term = Term(1);
   log_.Append({creation}, [](const Status& status) { RF_CHECK(status.ok()); });
   RF_CHECK(Sync());
   RF_CHECK(store_.Create({{kShard, kGeneration}}).ok());

@@ -49,6 +49,8 @@ struct LoneReplicaSetup {
   sim::ShardStoreWhims whims = {};
   ReplicaOptions options = {};
   std::uint64_t seed = 1;
+  /// In its log from before its start, and not applied. Of term 1.
+  std::vector<raft::Entry> entries = {};
 };
 
 class LoneReplica final : public Host {
@@ -123,6 +125,7 @@ class LoneReplica final : public Host {
   SnapshotSlots snapshot_slots{2};
   SnapshotSlots repair_slots{1};
   int damages = 0;
+  std::vector<const void*> apply_askers;
   /// Exports take as long as the test wants.
   bool hold_exports = false;
   /// This node acknowledges no heartbeat.
@@ -150,7 +153,8 @@ class LoneReplica final : public Host {
   void WakeAt(Replica*, MonotonicTime when, MonotonicTime /*now*/) override {
     wake_at_ = std::min(wake_at_, when);
   }
-  void RunInPool(Pool pool, const void* /*asker*/, env::Task work, env::Task then) override {
+  void RunInPool(Pool pool, const void* asker, env::Task work, env::Task then) override {
+    if (pool == Pool::kApplies) apply_askers.push_back(asker);
     const bool held = hold_exports && pool == Pool::kWholeShards;
     (held ? exports_ : pool_).emplace_back(std::move(work), std::move(then));
   }

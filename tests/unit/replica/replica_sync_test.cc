@@ -103,6 +103,56 @@ TEST_F(Follower, WhoseApplyWaitsIsNotReadyToLead) {
   EXPECT_FALSE(follower_.replica().AppliesLate());
 }
 
+// After a crash of all nodes, primaries served only when the followers had replayed, too.
+TEST(Replay, OfAPrimaryHasItsOwnTurnsInThePool) {
+  LoneReplica primary({.entries = {EntryOf(LogIndex(1), OpenSession())}});
+  primary.Lead();
+  EXPECT_EQ(primary.apply_askers, std::vector<const void*>{&primary.replica()});
+}
+
+/// The first of the voters. It follows node 3, and its replay waits in the pool [log.replay].
+class ReplayingFollower : public testing::Test {
+ protected:
+  ReplayingFollower() {
+    follower_.Hear(3, Term(1), Append(1, {}, 1));
+    follower_.Pass(milliseconds(20));
+  }
+  bool CampaignsWithin(Duration time) {
+    follower_.replica().OnNodeDown(NodeId(3), follower_.Now());
+    follower_.Pass(time);
+    return !follower_.Take<raft::VoteRequest>().empty();
+  }
+
+  LoneReplica follower_{{.entries = {EntryOf(LogIndex(1), OpenSession())}}};
+};
+
+TEST_F(ReplayingFollower, SharesItsTurnsWithTheOthersOfItsLog) {
+  follower_.Settle();
+  const raft::Entry large =
+      EntryOf(LogIndex(2), Write({1, 1}, {Put("a", std::string(100'000, 'x'))}));
+  follower_.Hear(3, Term(1), Append(1, {large}, 2));
+  follower_.Settle();
+  follower_.Pass(milliseconds(20));
+  EXPECT_EQ(follower_.apply_askers,
+            (std::vector<const void*>{&follower_.log(), &follower_.replica()}));
+}
+
+TEST_F(ReplayingFollower, HasNotCaughtUp) {
+  EXPECT_FALSE(follower_.replica().raft().HasCaughtUp());
+  follower_.Settle();
+  EXPECT_TRUE(follower_.replica().raft().HasCaughtUp());
+}
+
+TEST_F(ReplayingFollower, LetsTheOthersCampaignFirst) {
+  EXPECT_FALSE(CampaignsWithin(milliseconds(30)));
+  EXPECT_TRUE(CampaignsWithin(milliseconds(20)));
+}
+
+TEST_F(ReplayingFollower, HasItsRankBackAfterwards) {
+  follower_.Settle();
+  EXPECT_TRUE(CampaignsWithin(milliseconds(5)));
+}
+
 // A move of an emptied shard waited for room for all that it had held [node.reclaim].
 TEST_F(Follower, TellsThatItsDataHaveShrunkWithoutAnEntry) {
   storage::ShardData& data = *follower_.replica().data();

@@ -10,6 +10,7 @@
 
 #include "base/random.h"
 #include "rocks/recent_writes.h"
+#include "rocks/rocks_shard.h"
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
 #include "tests/unit/rocks/await.h"
@@ -252,6 +253,17 @@ TEST_F(RecentWritesTest, ThatWereOverwrittenStillLeadToAFlush) {
     }
     return flushed >= 3000;
   }));
+}
+
+// As when many clients try for one lock [log.replay].
+TEST_F(RecentWritesTest, EntriesThatChangeNothingLeadToAFlush) {
+  Open(8 << 20);
+  for (int i = 0; i < 10'000; ++i) Apply({});
+  EXPECT_EQ(data_->flushed_applied()->index, LogIndex());
+  EXPECT_EQ(static_cast<RocksShard&>(*data_).unflushed().bytes, 0U) << "they need no room";
+  for (int i = 0; i < 10'000; ++i) Apply({});
+  EXPECT_TRUE(Soon([this] { return data_->flushed_applied()->index > LogIndex(10'000); }));
+  EXPECT_EQ(static_cast<RocksShard&>(*data_).unflushed().bytes, 0U);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
@@ -216,10 +217,46 @@ TEST(RocksStore, ClosingPolitelyFlushes) {
   options.flush_on_close_for = std::chrono::minutes(1);
   auto store = Open(options);
   ASSERT_TRUE(store->Create({kName}).ok());
+  // One is in the memtable, and one still waits before it.
+  const Mutation large{Mutation::Kind::kPut, "large", std::string(5000, 'x')};
+  const Mutation small{Mutation::Kind::kPut, "small", "x"};
+  ASSERT_TRUE(store->Open(kName).value()->Apply({large}, At(3), true).ok());
+  ASSERT_TRUE(store->Open(kName).value()->Apply({small}, At(4), true).ok());
   ASSERT_TRUE(store->Open(kName).value()->Apply({}, At(5), true).ok());
   store.reset();
   store = Open(options);
   EXPECT_EQ(store->Open(kName).value()->applied(), At(5));
+  for (const Mutation& put : {large, small}) {
+    EXPECT_EQ(store->Open(kName).value()->Get(put.key, ReadDepth::kDisk).value(), put.value);
+  }
+}
+
+// Closing ran out of time, and the next start replayed for seconds.
+TEST(RocksStore, ClosingFlushesTheLargestFirstAndCompactsNothing) {
+  const ScratchDir scratch;
+  constexpr ShardStore::Name kSmall{ShardId(1), Generation(1)};
+  std::atomic<int> flushes{-100};
+  Options options = scratch.options();
+  options.flush_on_close_for = std::chrono::seconds(3);
+  options.before_flush = [&] {
+    if (++flushes == 2) std::this_thread::sleep_for(options.flush_on_close_for);
+  };
+  auto store = Open(options);
+  ASSERT_TRUE(store->Create({kSmall, kName}).ok());
+  ASSERT_TRUE(store->Open(kSmall).value()->Apply({}, At(1), true).ok());
+  const Mutation put{Mutation::Kind::kPut, "key", std::string(1 << 20, 'x')};
+  for (std::uint64_t table = 1; table <= 3; ++table) {  // Its third would begin a compaction.
+    ASSERT_TRUE(store->Open(kName).value()->Flush().ok());
+    ASSERT_TRUE(store->Open(kName).value()->Apply({put}, At(table), true).ok());
+  }
+  flushes = 0;
+  store.reset();
+  int large_tables = 0;
+  for (const auto& file : std::filesystem::directory_iterator(scratch.data())) {
+    if (file.path().extension() == ".sst" && file.file_size() > put.value.size()) ++large_tables;
+  }
+  EXPECT_EQ(large_tables, 3);
+  EXPECT_EQ(Open(options)->Open(kName).value()->applied(), At(3));
 }
 
 TEST(RocksStore, OpeningTwiceGivesTheSameData) {

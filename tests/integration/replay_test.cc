@@ -1,0 +1,69 @@
+// kill -9 between flushes [log.last-batch]. A put that is replayed onto its own result does no
+// harm, so these writes read: each adds one to a counter.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <filesystem>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "tests/integration/local_cluster.h"
+#include "tests/unit/ctl/run_ctl.h"
+
+namespace ringfort::integration {
+namespace {
+
+using std::chrono::seconds;
+
+/// The number of the node's newest table; 0: it has none.
+std::uint64_t NewestTable(const std::filesystem::path& node_dir) {
+  std::uint64_t newest = 0;
+  for (const auto& file : std::filesystem::directory_iterator(node_dir / "data")) {
+    if (file.path().extension() != ".sst") continue;
+    newest = std::max<std::uint64_t>(newest, std::stoull(file.path().stem()));
+  }
+  return newest;
+}
+
+/// The values are there to make flushes due. Some wait before RocksDB, and some do not.
+void Count(const std::stop_token& stop, Client* client, int writer, std::atomic<int>* written) {
+  for (std::int64_t count = 1; !stop.stop_requested(); ++count, ++*written) {
+    Batch batch("writer/" + std::to_string(writer));
+    batch.Increment("count", 1).Put("value", std::string(count % 4 == 0 ? 30'000 : 2000, 'x'));
+    const Result<BatchResult> result = client->Write(batch);
+    ASSERT_TRUE(result.ok()) << result.status().ToString();
+    ASSERT_EQ(result->counters, std::vector{count});
+  }
+}
+
+TEST(Replay, CountsEachIncrementOnce) {
+  LocalCluster cluster(3, 1);
+  cluster.AddFlags({"--write_buffer_mb=8"});
+  cluster.StartAll();
+  Client client = cluster.Connect(seconds(60));
+  std::atomic<int> written{0};
+  std::vector<std::jthread> writers;
+  for (int writer = 0; writer < 8; ++writer) writers.emplace_back(Count, &client, writer, &written);
+  using Nodes = std::vector<std::uint32_t>;
+  for (const Nodes& victims : {Nodes{1}, {1, 2, 3}, {2, 3}, {1, 2, 3}}) {
+    const std::filesystem::path dir = cluster.data_dir(victims.front());
+    ASSERT_TRUE(cluster.CatchesUp(client, seconds(60)));
+    for (int table = 0; table < 2; ++table) {  // The newest may not be whole.
+      const std::uint64_t before = NewestTable(dir);
+      ASSERT_TRUE(Eventually(seconds(60), [&] { return NewestTable(dir) > before; }));
+    }
+    for (const std::uint32_t node : victims) cluster.Kill(node);
+    for (const std::uint32_t node : victims) cluster.Start(node);
+    const int before = written;
+    ASSERT_TRUE(Eventually(seconds(60), [&] { return written > before + 50; }));
+  }
+  writers.clear();
+  ASSERT_TRUE(cluster.CatchesUp(client, seconds(60)));
+  const ctl::Outcome verified = ctl::Ctl({"--seeds=" + cluster.address(1), "verify", "--wait=60s"});
+  EXPECT_EQ(verified.code, 0) << verified.out << verified.err;
+}
+
+}  // namespace
+}  // namespace ringfort::integration
