@@ -216,7 +216,9 @@ void Node::FillStatus(proto::NodeStatus* status) const {
   using Batching = ShardLoop::Batching;
   for (const auto& [name, member] : {std::pair("log_writes", &Batching::log_writes),
                                      {"raft_messages", &Batching::raft_messages},
-                                     {"raft_batches", &Batching::raft_batches}}) {
+                                     {"raft_batches", &Batching::raft_batches},
+                                     {"ready_passes", &Batching::ready_passes},
+                                     {"sent_entries", &Batching::sent_entries}}) {
     std::uint64_t sum = 0;
     for (const ShardLoop* loop : replicas_.loops().all()) sum += loop->batching().*member;
     count(name, sum);

@@ -162,6 +162,7 @@ void ShardLoop::RunInPool(replica::Pool pool, const void* asker, env::Task work,
 void ShardLoop::RunReadyPass() {
   pass_posted_ = false;
   if (stopped_) return;
+  ++batching_.ready_passes;
   const std::size_t count = awake_.size();
   MonotonicTime now = Now();
   for (std::size_t i = 0; i < count; ++i) {
@@ -220,6 +221,12 @@ void ShardLoop::SendMessages() {
     SendBytes(to, wire::EncodeBatch(peer->batch));
     ++batching_.raft_batches;
     batching_.raft_messages += peer->batch.size();
+    std::size_t entries = 0;
+    for (const wire::ShardMessage& sent : peer->batch) {
+      const auto* append = std::get_if<raft::AppendRequest>(&sent.message.body);
+      if (append != nullptr) entries += append->entries.size();
+    }
+    batching_.sent_entries += entries;
     peer->batch.clear();
     peer->batch_bytes = 0;
   };

@@ -173,11 +173,15 @@ class ShardLoop final : public replica::Host {
   [[nodiscard]] std::size_t quiesced() const { return slots_.size() - active_; }
   /// How much went together, since the start. Thread-safe.
   struct Batching {
+    /// Turns of the loop in which its replicas had work.
+    std::atomic<std::uint64_t> ready_passes{0};
     /// Calls of LogStore::Append.
     std::atomic<std::uint64_t> log_writes{0};
     /// Raft's messages, and the messages to peers that carried them.
     std::atomic<std::uint64_t> raft_messages{0};
     std::atomic<std::uint64_t> raft_batches{0};
+    /// The entries in them.
+    std::atomic<std::uint64_t> sent_entries{0};
   };
   [[nodiscard]] const Batching& batching() const { return batching_; }
   /// Answers everything that waits: the node stops.

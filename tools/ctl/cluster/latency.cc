@@ -30,9 +30,11 @@ Latencies AskLatencies(Client& client, const std::vector<NodeView>& nodes) {
       const auto count = static_cast<double>(report.Counter(wholes).value_or(0));
       return count == 0 ? 0 : static_cast<double>(report.Counter(parts).value_or(0)) / count;
     };
-    latencies[report.node.id] = {report.status->load_history.back(), report.status->step_times,
-                                 per("log_entries", "log_writes"), per("log_entries", "log_syncs"),
-                                 per("raft_messages", "raft_batches")};
+    latencies[report.node.id] = {
+        report.status->load_history.back(),  report.status->step_times,
+        per("log_entries", "ready_passes"),  per("log_entries", "log_writes"),
+        per("log_entries", "log_syncs"),     per("sent_entries", "raft_batches"),
+        per("raft_messages", "raft_batches")};
   }
   return latencies;
 }
@@ -60,10 +62,13 @@ void PrintSteps(const Latencies& latencies, std::ostream& out) {
 }
 
 void PrintBatching(const Latencies& latencies, std::ostream& out) {
-  TextTable table({">node", ">entries a log write", ">entries a sync", ">Raft messages a send"});
+  TextTable table(
+      {">node", ">entries a turn", ">a log write", ">a sync", ">a send", ">Raft messages a send"});
   for (const auto& [node, latency] : latencies) {
-    table.Add({std::to_string(node), cli::FixedText(latency.entries_per_log_write, 1),
+    table.Add({std::to_string(node), cli::FixedText(latency.entries_per_turn, 1),
+               cli::FixedText(latency.entries_per_log_write, 1),
                cli::FixedText(latency.entries_per_sync, 1),
+               cli::FixedText(latency.entries_per_send, 1),
                cli::FixedText(latency.messages_per_send, 1)});
   }
   out << "since each node's start:\n";
@@ -78,8 +83,10 @@ Json LatencyJson(const Latency& latency) {
             {"writes", load.writes},
             {"write_p50_us", load.write_p50.count()},
             {"write_p99_us", load.write_p99.count()},
+            {"entries_per_turn", latency.entries_per_turn},
             {"entries_per_log_write", latency.entries_per_log_write},
             {"entries_per_sync", latency.entries_per_sync},
+            {"entries_per_send", latency.entries_per_send},
             {"messages_per_send", latency.messages_per_send},
             {"steps", Json::array()}};
   for (const StepTimesView& step : latency.steps) {

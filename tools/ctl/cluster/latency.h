@@ -16,8 +16,10 @@ struct Latency {
   LoadPointView load;
   std::vector<StepTimesView> steps = {};
   /// Means since its start; 0: its release does not say.
+  double entries_per_turn = 0;
   double entries_per_log_write = 0;
   double entries_per_sync = 0;
+  double entries_per_send = 0;
   double messages_per_send = 0;
 };
 /// By node; without those that do not answer soon, or have run for less than that.
