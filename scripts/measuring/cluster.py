@@ -109,6 +109,14 @@ class Cluster:
     def Pids(self):
         return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]
 
+    def KillAll(self):
+        """As by a loss of power: none takes over from another."""
+        pids = self.Pids()
+        for pid in pids:
+            os.kill(pid, signal.SIGSTOP)
+        for node in range(1, len(pids) + 1):
+            self.Do("kill", str(node))
+
     @contextlib.contextmanager
     def Frozen(self, nodes=None):
         """These nodes, or all, stand still for as long as the block runs."""
@@ -120,6 +128,13 @@ class Cluster:
 
     def Bench(self, *words, programs=BIN):
         return json.loads(Output([programs / "ringfort-bench", *words, "--format=json"], env=self.env) or "{}")
+
+    def BenchWithoutErrors(self, *words):
+        """For a figure that would look better if requests failed."""
+        ran = self.Bench(*words)
+        if ran["errors"]:
+            raise ChildProcessError(f"requests failed: {ran['errors']} (run it by hand: ringfort-bench {' '.join(words)})")
+        return ran
 
     def Ctl(self, *words):
         return json.loads(Output([BIN / "ringfortctl", *words, "--format=json"], env=self.env))

@@ -53,8 +53,8 @@ class CountedCluster(Cluster):
     def Bursts(self, kind):
         """Returns how many requests there were."""
         rate = RATES[kind]
-        return self.Bench(kind, "--keys=1000", "--phase=run", "--seconds=12s", "--timeout=30s", f"--burst={BURSTS[kind]}",
-                          f"--rate={rate}", f"--outstanding={16 * rate}")["answered"]
+        return self.BenchWithoutErrors(kind, "--keys=1000", "--phase=run", "--seconds=12s", "--timeout=30s", f"--burst={BURSTS[kind]}",
+                                       f"--rate={rate}", f"--outstanding={16 * rate}")["answered"]
 
     def Settle(self):
         """Writes go to RocksDB late, in lumps (decision 0032). To verify, every replica has to catch up on that."""

@@ -27,6 +27,8 @@ constexpr std::chrono::milliseconds kWarmupOverrunMax{100};
 using Clock = std::chrono::steady_clock;
 
 constexpr std::uint64_t kKeysOfAShardKey = 100;
+/// Of the other values, only the length and the key's number are checked.
+constexpr std::uint64_t kKeysPerWholeCheck = 16;
 
 Key KeyOf(const LoadOptions& options, std::uint64_t number) {
   Key key = options.prefix + (options.grouped ? "ycsb/" : "bench/") +
@@ -54,10 +56,13 @@ void FillValue(std::uint64_t key, std::string* value) {
   }
 }
 
+/// It may be longer than this run would write it.
 bool IsValueOf(std::uint64_t key, std::string_view value, const LoadOptions& options) {
-  std::string stamp(std::min(sizeof(key), options.value_bytes), '\0');
-  FillValue(key, &stamp);
-  return value.starts_with(stamp);
+  if (value.size() < options.value_bytes) return false;
+  std::string expected(
+      key % kKeysPerWholeCheck == 0 ? value.size() : std::min(sizeof(key), value.size()), '\0');
+  FillValue(key, &expected);
+  return value.starts_with(expected);
 }
 
 /// Whether what was read is the value of that key; none: the answer has no value.

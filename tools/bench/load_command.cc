@@ -217,10 +217,10 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
     PrintText(TitleOf(line, options), result, cost);
   }
   if (result.wrong > 0) {
-    return {Code::kCorruption,
-            cli::CountText(result.wrong) +
-                " reads did not find what a load writes under their key (run --phase=load first; "
-                "if nobody else writes these keys, run ringfortctl verify)"};
+    return {Code::kCorruption, cli::CountText(result.wrong) +
+                                   " reads did not find what a load writes under their key (run "
+                                   "--phase=load first, with the same --value_bytes; "
+                                   "if nobody else writes these keys, run ringfortctl verify)"};
   }
   if (result.latencies.count() > 0) return Status::Ok();
   return {Code::kUnavailable,

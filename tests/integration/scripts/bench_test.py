@@ -101,6 +101,30 @@ class BenchTest(unittest.TestCase):
                 self.assertIn("did not find what a load writes", bench.communicate()[1])
             self.assertEqual(bench.returncode, 1)
 
+    def test_a_value_that_begins_right_may_be_wrong(self):
+        with Cluster(shards=4) as cluster:
+            file = cluster.home / "value"
+            for wrong in (bytes(8), bytes(100)):
+                file.write_bytes(wrong)
+                cluster.Ctl("put", "bench/0", f"--file={file}")
+                with self.assertRaises(subprocess.CalledProcessError) as failed:
+                    cluster.Bench("get", "--keys=1", *SHORT[1:], "--phase=run")
+                self.assertIn("did not find what a load writes", failed.exception.stderr)
+
+    def test_requests_that_fail_give_no_figure(self):
+        with Cluster(shards=4) as cluster:
+            cluster.Bench("get", "--keys=100", "--phase=load")
+            with self.assertRaisesRegex(ChildProcessError, "NotFound"):
+                cluster.BenchWithoutErrors("get", *SHORT, "--phase=run")
+
+    def test_the_status_tells_what_goes_together(self):
+        with Cluster(shards=1) as cluster:
+            cluster.Bench("put", *SHORT, "--outstanding=256")
+            Until(lambda: len(cluster.Ctl("status", "--latency").get("latency", ())) == 3, "the nodes told no latencies")
+            nodes = cluster.Ctl("status", "--latency")["latency"].values()
+            for what in ("turn", "log_write", "sync", "send"):
+                self.assertGreater(max(node[f"entries_per_{what}"] for node in nodes), 1, what)
+
     def test_patterns(self):
         with Cluster(shards=4) as cluster:
             for name in ("queue", "carts", "hot-key", "hot-shard", "counters", "beside-large", "touches"):
