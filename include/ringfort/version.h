@@ -3,6 +3,6 @@
 
 namespace ringfort {
 
-inline constexpr char kVersion[] = "0.9.0";
+inline constexpr char kVersion[] = "0.9.1";
 
 }  // namespace ringfort

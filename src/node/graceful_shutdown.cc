@@ -36,6 +36,7 @@ void GracefulShutdown::Start(Duration timeout, std::function<void()> done) {
   services_.control->RunAt(services_.control->Now() + timeout, [this] { End(); });
   services_.liveness->Leave();
   said_at_ = services_.control->Now();
+  hurry_from_ = services_.control->Now() + timeout / 2;
   Step();
 }
 
@@ -125,7 +126,8 @@ void GracefulShutdown::SayWhatIsMissing(std::size_t unsettled, const std::vector
 void GracefulShutdown::HandOverAll(std::function<void(std::size_t unsettled)> then) {
   SumOverLoops(
       services_.control, services_.loops,
-      [liveness = services_.liveness, stayers = stayers_](ShardLoop& loop) {
+      [liveness = services_.liveness, stayers = stayers_,
+       hurry_from = hurry_from_](ShardLoop& loop) {
         const auto stays = [&](NodeId node) { return !liveness->IsShuttingDown(node); };
         const auto stays_and_is_heard = [&](NodeId node) {
           return stays(node) && loop.IsHeard(node);
@@ -135,6 +137,7 @@ void GracefulShutdown::HandOverAll(std::function<void(std::size_t unsettled)> th
           unsettled += replica.AwaitsElection(stayers, loop.Now());
           if (replica.raft().role() != raft::Role::kPrimary && !replica.AwaitsSuccessor()) return;
           ++unsettled;
+          if (loop.Now() < hurry_from && replica.SuccessorHasBacklog(stays_and_is_heard)) return;
           // One that is frozen has all entries of an idle shard, too.
           if (!replica.HandOver(stays_and_is_heard, loop.Now()))
             replica.HandOver(stays, loop.Now());

@@ -55,6 +55,8 @@ class GracefulShutdown {
   std::uint64_t round_ = 0;
   std::uint64_t unsettled_round_ = 0;
   std::map<NodeId, proto::LeaveAnswer> answers_;
+  /// Until then it serves on while a successor applies its backlog [log.successor-applied].
+  MonotonicTime hurry_from_ = kNever;
   MonotonicTime said_at_ = kNever;
   std::vector<NodeId> stayers_;
   MonotonicTime lost_at_ = kNever;

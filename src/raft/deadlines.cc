@@ -39,7 +39,7 @@ MonotonicTime Raft::RetryDeadline(MonotonicTime now, const Progress& progress) c
   if (!progress.WasSentAll(log_.last_index())) return now;
   if (!progress.inflights.empty()) return retry_at;
   if (progress.commit_sent < CommitToSend()) return now;
-  return progress.commit_known < commit_ ? retry_at : kForever;
+  return progress.OwesNews(commit_) ? retry_at : kForever;
 }
 
 }  // namespace ringfort::raft

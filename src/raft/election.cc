@@ -35,7 +35,7 @@ Duration Raft::RankPause(Duration step) {
     if (voter.id == self_) break;
     if (voter.id != primary_) ++rank;
   }
-  if (damaged_ || IsReplaying()) rank += static_cast<std::int64_t>(members().voters.size());
+  if (damaged_ || HasApplyBacklog()) rank += static_cast<std::int64_t>(members().voters.size());
   return step * rank + Duration(random_.Below(static_cast<std::uint64_t>(step.count() / 4)));
 }
 

@@ -157,7 +157,7 @@ bool Raft::IsQuiesced(const std::function<bool(ReplicaId)>& is_unreachable) cons
     if (!progress.connected) return true;
     if (progress.absent_as || progress.confirmation.round != 0) return false;
     const bool is_up_to_date = progress.KeepsUp() && progress.match == last &&
-                               progress.commit_known == commit_ && !progress.wants_snapshot;
+                               !progress.OwesNews(commit_) && !progress.wants_snapshot;
     return is_up_to_date ||
            (progress.NeedsOnlyRetries() && is_unreachable != nullptr && is_unreachable(one.first));
   });

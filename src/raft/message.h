@@ -74,6 +74,8 @@ struct AppendReply {
   bool damaged = false;
   /// Damaged, and ready to take a snapshot in place of its data.
   bool wants_snapshot = false;
+  /// It has much left to apply [log.successor-applied]. A hint: no rule of safety rests on it.
+  bool apply_backlog = false;
 
   bool operator==(const AppendReply&) const = default;
 };

@@ -123,6 +123,8 @@ struct Progress {
   /// in place of them, in any state.
   bool damaged = false;
   bool wants_snapshot = false;
+  /// As it said when it last accepted: it has much left to apply.
+  bool apply_backlog = false;
   /// Since the last tick, entries have taken a newer commit index along.
   bool commit_carried = false;
 
@@ -169,6 +171,10 @@ struct Progress {
   /// It keeps up, and nothing is left to be sent to it of a log that ends at `last`.
   [[nodiscard]] bool WasSentAll(LogIndex last) const {
     return KeepsUp() && next > last && !wants_snapshot;
+  }
+  /// It has yet to say that it knows of `commit`, or that its backlog is applied.
+  [[nodiscard]] bool OwesNews(LogIndex commit) const {
+    return commit_known < commit || apply_backlog;
   }
   /// A snapshot is of use to it.
   [[nodiscard]] bool TakesSnapshot() const {

@@ -53,6 +53,10 @@ bool Raft::IsReplaying() const {
   return applied_ < std::min(commit_, last_at_start_) && !damaged_;
 }
 
+bool Raft::HasApplyBacklog() const {
+  return IsReplaying() || commit_ - applied_ > kBacklogEntriesMax;
+}
+
 // A new primary tells a stale commit index until it has committed in its own term.
 bool Raft::HasCaughtUp() const {
   if (IsReplaying()) return false;
@@ -175,6 +179,7 @@ void Raft::OnApplied(LogIndex index) {
   RF_CHECK(index >= applied_ && index <= applicable());
   applied_ = index;
   EvictCache();
+  if (following_.told_of_backlog && !HasApplyBacklog()) TellAgain();
 }
 
 Ready Raft::TakeReady(MonotonicTime now) {

@@ -232,6 +232,7 @@ class Raft {
   /// It has yet to apply committed entries that its log had at its start [log.replay]. Never of a
   /// damaged one, which may not be able to.
   [[nodiscard]] bool IsReplaying() const;
+  [[nodiscard]] bool WasLoggedBeforeStart(LogIndex index) const { return index <= last_at_start_; }
   /// The term in which this follower follows a primary [liveness.follow]: term synced, and the
   /// primary told.
   [[nodiscard]] std::optional<Term> follows() const {
@@ -261,8 +262,8 @@ class Raft {
   [[nodiscard]] bool succeeds_itself() const {
     return role_ == Role::kCandidate && campaign_.transfer_from == self_;
   }
-  /// The voter to hand the role over to: connected, whole, and with the longest log; none when
-  /// nobody keeps up.
+  /// The voter to hand the role over to: connected and whole; if possible without a backlog to
+  /// apply; then with the longest log. None when nobody keeps up.
   [[nodiscard]] ReplicaId BestSuccessor(
       const std::function<bool(const Member&)>& may_lead = nullptr) const;
   /// Nothing is under way and everybody who can be reached knows so: until something happens, no
@@ -278,6 +279,9 @@ class Raft {
   [[nodiscard]] bool HasLease(MonotonicTime now) const;
 
  private:
+  /// So many small entries are applied in about 5 ms, and a node takes over many shards at once.
+  static constexpr std::uint64_t kBacklogEntriesMax = 1024;
+
   // deadlines.cc
   /// It serves, and no transfer, read or change of members is under way.
   [[nodiscard]] bool IsSteadyPrimary() const;
@@ -341,6 +345,7 @@ class Raft {
   void BecomeSureIfCaughtUp(MonotonicTime now);
   void AcceptUpTo(LogIndex match);
   void TellAgain();
+  [[nodiscard]] bool HasApplyBacklog() const;
   [[nodiscard]] LogIndex HeldByAll() const;
   void EvictCache();
   void BoundCache();

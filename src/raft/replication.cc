@@ -239,6 +239,7 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
     progress->asked_at = now;
     progress->counted = !reply.suspect;
     progress->commit_known = std::max(progress->commit_known, reply.commit);
+    progress->apply_backlog = reply.apply_backlog;
     AdvanceCommit(now);
     ContinueTransfer(now);
     return;
@@ -309,7 +310,7 @@ void Raft::RetryReplication(MonotonicTime now) {
         progress.asked_at == kNever || now - progress.asked_at >= options_.retry_after;
     // That it is sure again [log.trusted-again], or whole and fit to lead [member.damaged-primary],
     // a follower says only once; and no write may come to ask it.
-    const bool may_have_news = progress.commit_known < commit_ || !progress.counted || damaged_;
+    const bool may_have_news = progress.OwesNews(commit_) || !progress.counted || damaged_;
     if (progress.wants_snapshot && progress.snapshot.MayOrder(now))
       leading_.replicate_wanted = true;
     // What can no longer be sent again is not waited for.
@@ -442,6 +443,7 @@ void Raft::Refuse(const AppendRequest& request, bool diverged) {
 }
 
 void Raft::ForgetUnstored(LogIndex from) {
+  last_at_start_ = std::min(last_at_start_, from - 1);
   durable_ = std::min(durable_, from - 1);
   for (Storing& storing : storing_) storing.last = std::min(storing.last, from - 1);
   while (!next_.entries.empty() && next_.entries.back().index >= from) next_.entries.pop_back();
@@ -454,6 +456,7 @@ void Raft::AcceptUpTo(LogIndex match) {
   reply.match = match;
   reply.last_index = log_.last_index();
   reply.commit = commit_;
+  reply.apply_backlog = following_.told_of_backlog = HasApplyBacklog();
   reply.suspect = suspect();
   reply.damaged = damaged_;
   reply.wants_snapshot = wants_snapshot_;

@@ -29,6 +29,8 @@ struct Following {
   std::optional<LogIndex> commit_to_reach = std::nullopt;
   MonotonicTime primary_heard_at = kNever;
   bool primary_down = false;
+  /// What it said last: AppendReply::apply_backlog.
+  bool told_of_backlog = false;
   /// Suspect: the end of the primary's log when it first said so in this term, which it does only
   /// once it is confirmed (AppendRequest::primary_last). Reached: sure again.
   std::optional<LogIndex> sure_at = std::nullopt;

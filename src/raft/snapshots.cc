@@ -135,6 +135,7 @@ void Raft::OnSnapshotInstalled(const LogBase& base, std::vector<Entry> kept) {
   next_.base = base;
   next_.entries.clear();
   for (Storing& storing : storing_) storing.last = std::min(storing.last, base.index);
+  last_at_start_ = std::min(last_at_start_, base.index);
   commit_ = base.index;
   applied_ = base.index;
   durable_ = base.index;  // What says so to others waits for the sync of the base.

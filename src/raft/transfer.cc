@@ -1,6 +1,7 @@
 // Handing the role over (Raft thesis, section 3.10) [lease.transfer]: the successor campaigns at
 // once, and nobody waits for the lease that this primary gave up.
 #include <algorithm>
+#include <utility>
 
 #include "raft/quorum.h"
 #include "raft/raft.h"
@@ -80,7 +81,7 @@ bool Raft::MayRegainLease(MonotonicTime now) const {
 
 ReplicaId Raft::BestSuccessor(const std::function<bool(const Member&)>& may_lead) const {
   ReplicaId best;
-  LogIndex match;
+  std::pair<bool, LogIndex> best_rank;
   // Who is to leave a joint configuration leads only where nobody else can [member.last-whole].
   for (const auto* voters : {&members().voters, &members().outgoing}) {
     for (const Member& voter : *voters) {
@@ -88,9 +89,11 @@ ReplicaId Raft::BestSuccessor(const std::function<bool(const Member&)>& may_lead
       if (found == leading_.progress.end() || (may_lead && !may_lead(voter))) continue;
       const Progress& progress = found->second;
       if (!progress.KeepsUp() || progress.absent_as || progress.damaged) continue;
-      if (progress.match <= match) continue;
+      const bool is_close = progress.match + kBacklogEntriesMax >= commit_;
+      const std::pair rank(is_close && !progress.apply_backlog, progress.match);
+      if (progress.match == LogIndex() || rank <= best_rank) continue;
       best = voter.id;
-      match = progress.match;
+      best_rank = rank;
     }
     if (best != ReplicaId()) break;
   }
@@ -99,9 +102,15 @@ ReplicaId Raft::BestSuccessor(const std::function<bool(const Member&)>& may_lead
 
 // The primary is no longer a voter (thesis 4.2.2).
 void Raft::StepAside(MonotonicTime now) {
-  if (const ReplicaId successor = BestSuccessor(); successor != ReplicaId()) {
-    Send(successor, TimeoutNow{});
+  // Nothing is sent before this election, so only the longest log is sure to win it.
+  ReplicaId successor;
+  const auto has_more = [&](const Member& voter) {
+    return FindProgress(voter.id)->match > FindProgress(successor)->match;
+  };
+  for (ReplicaId next = BestSuccessor(); next != ReplicaId(); next = BestSuccessor(has_more)) {
+    successor = next;
   }
+  if (successor != ReplicaId()) Send(successor, TimeoutNow{});
   StepDown(now);
 }
 

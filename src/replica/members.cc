@@ -46,6 +46,15 @@ bool IsClose(const raft::Progress& progress, const raft::Log& log) {
   return log.last_index() - progress.match <= kLagMax;
 }
 
+bool HasBacklog(const raft::Progress* progress) {
+  return progress != nullptr && progress->apply_backlog;
+}
+
+ReplicaId SuccessorAmong(const raft::Raft& raft, const std::function<bool(NodeId)>& may_lead) {
+  return raft.BestSuccessor(
+      [&](const raft::Member& voter) { return may_lead == nullptr || may_lead(voter.node); });
+}
+
 }  // namespace
 
 Status Replica::TransferTo(NodeId node, MonotonicTime now) {
@@ -58,9 +67,12 @@ Status Replica::TransferTo(NodeId node, MonotonicTime now) {
 
 bool Replica::HandOver(const std::function<bool(NodeId)>& may_lead, MonotonicTime now) {
   if (raft_.role() != raft::Role::kPrimary || raft_.transferring_to()) return true;
-  const ReplicaId successor = raft_.BestSuccessor(
-      [&](const raft::Member& voter) { return may_lead == nullptr || may_lead(voter.node); });
+  const ReplicaId successor = SuccessorAmong(raft_, may_lead);
   return successor != ReplicaId() && TransferTo(NodeOf(successor), now).ok();
+}
+
+bool Replica::SuccessorHasBacklog(const std::function<bool(NodeId)>& may_lead) const {
+  return HasBacklog(ProgressOf(SuccessorAmong(raft_, may_lead)));
 }
 
 Result<LogIndex> Replica::ChangeMembers(const raft::MembersChange& change, MonotonicTime now) {
@@ -145,6 +157,8 @@ void Replica::ApplyOrder(const proto::ShardOrder& order, MonotonicTime now) {
     const Result<raft::MembersChange> change = ChangeOf(order);
     status = change.ok() ? CheckHealth(*change) : change.status();
     if (status.ok()) status = ChangeMembers(*change, now).status();
+  } else if (HasBacklog(ProgressOf(ReplicaOn(NodeId(order.transfer_to()))))) {
+    status = Status(Code::kUnavailable, "the successor has much left to apply (it is tried again)");
   } else if (!raft_.transferring_to()) {
     status = TransferTo(NodeId(order.transfer_to()), now);
   }

@@ -151,6 +151,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Hands the role over to whoever keeps up best, of the nodes that may lead. True: it is under
   /// way, or there is no role to hand over.
   bool HandOver(const std::function<bool(NodeId)>& may_lead, MonotonicTime now);
+  /// Whether HandOver would choose one that has much left to apply [log.successor-applied].
+  [[nodiscard]] bool SuccessorHasBacklog(const std::function<bool(NodeId)>& may_lead) const;
   /// The role was handed over, and nobody who leads is followed yet.
   [[nodiscard]] bool AwaitsSuccessor() const {
     return handed_to_ != ReplicaId() && !raft_.follows() && raft_.role() != raft::Role::kPrimary;

@@ -158,6 +158,7 @@ void WriteFields(const raft::AppendReply& body, auto& out) {
   out.Varint(Proto::kDivergedFieldNumber, body.diverged);
   out.Varint(Proto::kDamagedFieldNumber, body.damaged);
   out.Varint(Proto::kWantsSnapshotFieldNumber, body.wants_snapshot);
+  out.Varint(Proto::kApplyBacklogFieldNumber, body.apply_backlog);
 }
 
 void ReadFields(FieldReader in, raft::AppendReply* out) {
@@ -178,6 +179,7 @@ void ReadFields(FieldReader in, raft::AppendReply* out) {
       case VarintTag(Proto::kDivergedFieldNumber): out->diverged = ReadBool(&in); break;
       case VarintTag(Proto::kDamagedFieldNumber): out->damaged = ReadBool(&in); break;
       case VarintTag(Proto::kWantsSnapshotFieldNumber): out->wants_snapshot = ReadBool(&in); break;
+      case VarintTag(Proto::kApplyBacklogFieldNumber): out->apply_backlog = ReadBool(&in); break;
       default: in.skip();
     }
   }

@@ -1059,6 +1059,14 @@ std::vector<Sample> Envelopes() {
   return samples;
 }
 
+std::vector<Sample> ApplyBacklog() {
+  std::vector<Sample> samples;
+  proto::PeerMessage peer;
+  peer.mutable_raft()->add_messages()->mutable_append_reply()->set_apply_backlog(true);
+  Add(&samples, "raft/append_reply/backlog", peer);
+  return samples;
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
@@ -1067,7 +1075,8 @@ std::vector<Release> Releases() {
           {"0.6.0", LevelFive()},          {"0.6.1", HoldsTokensAndOperators()},
           {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
           {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()},
-          {"0.8.0", SaltedSegments()},     {"0.9.0", Envelopes()}};
+          {"0.8.0", SaltedSegments()},     {"0.9.0", Envelopes()},
+          {"0.9.1", ApplyBacklog()}};
 }
 
 std::vector<Sample> LevelOne() {

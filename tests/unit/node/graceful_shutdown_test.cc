@@ -362,5 +362,45 @@ TEST_F(GracefulShutdownTest, APrimaryCountsWhoHasEverything) {
   EXPECT_EQ(needed_by(2), 1U) << "3 takes no entries";
 }
 
+/// It leads, and is stopped soon after others were started [log.successor-applied].
+class StopBesideBacklogs : public GracefulShutdownTest {
+ protected:
+  StopBesideBacklogs() {
+    world_.Lead();
+    SuccessorWithin(20ms, {2, 3});
+    Leave();
+  }
+  std::optional<ReplicaId> SuccessorWithin(Duration time,
+                                           const std::set<std::uint32_t>& with_backlog) {
+    const MonotonicTime end = loop_.Now() + time;
+    while (loop_.Now() < end && !world_.raft().transferring_to()) {
+      for (const std::uint32_t node : heard_) {
+        world_.Ack(node, loop_.Now(), LoneLoop::List(world_.raft().term()));
+      }
+      world_.Acknowledge(with_backlog);
+      Pass(10ms);
+    }
+    return world_.raft().transferring_to();
+  }
+};
+
+TEST_F(StopBesideBacklogs, ServesUntilOneIsApplied) {
+  EXPECT_EQ(SuccessorWithin(5s, {2, 3}), std::nullopt);
+  EXPECT_EQ(ended_, 0);
+  EXPECT_EQ(SuccessorWithin(50ms, {2}), LoneLoop::MemberOn(3));
+}
+
+TEST_F(StopBesideBacklogs, WaitsForHalfOfItsTime) {
+  EXPECT_EQ(SuccessorWithin(14s, {2, 3}), std::nullopt);
+  EXPECT_EQ(SuccessorWithin(2s, {2, 3}), LoneLoop::MemberOn(2));
+}
+
+// The message that says so may be lost.
+TEST_F(StopBesideBacklogs, AsksWhetherTheyAreApplied) {
+  world_.Sent(proto::RaftMessage::kAppendRequest);
+  loop_.Pass(300ms);
+  EXPECT_GE(world_.Sent(proto::RaftMessage::kAppendRequest), 2);
+}
+
 }  // namespace
 }  // namespace ringfort::node

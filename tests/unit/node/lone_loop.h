@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -94,12 +95,14 @@ class LoneLoop {
     }
     RF_CHECK(raft().serving());
   }
-  void Acknowledge() {
+  /// By all others. Those in `with_backlog` have much left to apply.
+  void Acknowledge(const std::set<std::uint32_t>& with_backlog = {}) {
     for (std::uint32_t node = 2; node <= voters_; ++node) {
       raft::AppendReply reply;
       reply.accepted = true;
       reply.match = reply.last_index = raft().log().last_index();
       reply.commit = raft().commit();
+      reply.apply_backlog = with_backlog.contains(node);
       Hear(node, raft().term(), reply);
     }
   }

@@ -43,6 +43,7 @@ struct Describe {
       out << "refused " << reply.refused_index << ", try " << reply.match << "/" << reply.hint_term;
     }
     if (reply.suspect) out << ", suspect";
+    if (reply.apply_backlog) out << ", has a backlog";
     if (reply.diverged) out << ", diverged";
     if (reply.damaged) out << (reply.wants_snapshot ? ", damaged, wants a snapshot" : ", damaged");
   }

@@ -143,13 +143,14 @@ void LoneReplica::Lead() {
   sent_.clear();
 }
 
-void LoneReplica::Acknowledge(std::uint32_t from_node) {
+void LoneReplica::Acknowledge(std::uint32_t from_node, bool with_backlog) {
   const raft::Raft& raft = replica_->raft();
   raft::AppendReply reply;
   reply.accepted = true;
   reply.match = raft.log().last_index();
   reply.last_index = reply.match;
   reply.commit = raft.commit();
+  reply.apply_backlog = with_backlog;
   Hear(from_node, raft.term(), reply);
 }
 

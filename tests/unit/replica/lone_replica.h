@@ -90,7 +90,7 @@ class LoneReplica final : public Host {
   /// Win(), and it serves.
   void Lead();
   /// The member on that node says that it has the whole log, synced.
-  void Acknowledge(std::uint32_t from_node);
+  void Acknowledge(std::uint32_t from_node, bool with_backlog = false);
 
   /// None of the data can be read any more.
   void DamageData();

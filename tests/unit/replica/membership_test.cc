@@ -211,5 +211,31 @@ TEST_F(LeadingReplica, HandsTheRoleOnlyToWhoMayLead) {
   EXPECT_EQ(world_.replica().raft().transferring_to(), LoneReplica::MemberOn(2));
 }
 
+// [log.successor-applied]
+TEST_F(LeadingReplica, PrefersASuccessorWithoutABacklogUnlessItLacksMore) {
+  const auto successor_after = [this](int entries) {
+    for (int i = 0; i < entries; ++i) {
+      proto::Request request;
+      request.mutable_verify_shard();
+      world_.Ask(request);
+      world_.Settle();
+      world_.Acknowledge(2, /*with_backlog=*/true);
+    }
+    return world_.replica().raft().BestSuccessor();
+  };
+  EXPECT_EQ(successor_after(1024), LoneReplica::MemberOn(3));
+  EXPECT_EQ(successor_after(1), LoneReplica::MemberOn(2));
+}
+
+TEST_F(LeadingReplica, TakesNoOrderForASuccessorWithABacklog) {
+  proto::ShardOrder order;
+  order.set_transfer_to(2);
+  for (const bool with_backlog : {true, false}) {
+    world_.Acknowledge(2, with_backlog);
+    world_.replica().ApplyOrder(order, world_.Now());
+    EXPECT_NE(world_.replica().raft().transferring_to().has_value(), with_backlog);
+  }
+}
+
 }  // namespace
 }  // namespace ringfort::replica

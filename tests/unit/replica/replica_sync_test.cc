@@ -22,6 +22,13 @@ raft::AppendRequest Append(std::uint64_t previous, std::vector<raft::Entry> entr
   return request;
 }
 
+/// Of each answer since the last call.
+std::vector<bool> BacklogsTold(LoneReplica* follower) {
+  std::vector<bool> told;
+  for (const auto& reply : follower->Take<raft::AppendReply>()) told.push_back(reply.apply_backlog);
+  return told;
+}
+
 class Follower : public testing::Test {
  protected:
   Follower() : follower_({.node = 2}) {}
@@ -141,6 +148,29 @@ TEST_F(ReplayingFollower, HasNotCaughtUp) {
   EXPECT_FALSE(follower_.replica().raft().HasCaughtUp());
   follower_.Settle();
   EXPECT_TRUE(follower_.replica().raft().HasCaughtUp());
+}
+
+// [log.successor-applied]
+TEST_F(ReplayingFollower, TellsOfItsBacklogAndOfItsEnd) {
+  while (follower_.Sync()) follower_.RunReadyPasses();
+  EXPECT_EQ(BacklogsTold(&follower_), std::vector{true});
+  follower_.Settle();
+  EXPECT_EQ(BacklogsTold(&follower_), std::vector{false});
+}
+
+TEST_F(Follower, TellsOfABacklogThatEndsOnTheLoop) {
+  std::uint64_t last = 0;
+  const auto told_after = [&](std::size_t count) {
+    std::vector<raft::Entry> entries;
+    while (entries.size() < count) {
+      entries.push_back({Term(1), LogIndex(++last), raft::EntryKind::kNoop, SharedBytes()});
+    }
+    follower_.Hear(1, Term(1), Append(last - count, entries, last));
+    follower_.Settle();
+    return BacklogsTold(&follower_);
+  };
+  EXPECT_EQ(told_after(1024), std::vector{false});
+  EXPECT_EQ(told_after(1025), (std::vector{true, false}));
 }
 
 TEST_F(ReplayingFollower, LetsTheOthersCampaignFirst) {

@@ -41,6 +41,7 @@ std::size_t InABatch(const raft::Message& message) {
 TEST(MessageSize, IsABoundAndNoWideOne) {
   raft::AppendReply reply;
   reply.accepted = reply.suspect = reply.diverged = reply.damaged = reply.wants_snapshot = true;
+  reply.apply_backlog = true;
   reply.match = reply.refused_index = reply.last_index = reply.commit = LogIndex(kMost);
   reply.hint_term = Term(kMost);
   const std::vector<raft::Body> bodies = {

@@ -81,6 +81,7 @@ TEST(RaftCodecTest, EveryKindComesBackAsItWas) {
   reply.diverged = true;
   reply.damaged = true;
   reply.wants_snapshot = true;
+  reply.apply_backlog = true;
   const std::vector<raft::Body> bodies = {
       raft::VoteRequest{true, LogIndex(8), Term(2), ReplicaId(4)},
       raft::VoteReply{true, true, true, Duration(123'456'789)},
