@@ -230,6 +230,7 @@ void Replica::OnAppliedEntries(const std::vector<AppliedEntry>& applied) {
   if (writes_.has_unproposed()) host_->Wake(this);  // They were held.
   const LogIndex last = applied.back().index;
   auto cursor = machine_->TakeCursor();
+  if (raft_.WasLoggedBeforeStart(last)) cursor.reset();  // [snapshot.verify]
   // A replica that was just made does not know who the members were at so early an index.
   if (const raft::Members& members = raft_.log().MembersAt(last);
       cursor != nullptr && !members.voters.empty() && !stopped_) {

@@ -90,6 +90,14 @@ TEST(ShardChecksummer, FindsNoDamageWhereNoReadFailedTwice) {
   }
 }
 
+std::optional<proto::ReplicaSum> SumOf(LoneReplica* world) {
+  proto::ReplicaStatus status;
+  std::size_t no_keys = 0;
+  world->replica().FillStatus(&status, world->Now(), &no_keys);
+  if (!status.has_sum()) return std::nullopt;
+  return status.sum();
+}
+
 /// A primary on node 1 of three that has a session.
 class VerifiedPrimary {
  public:
@@ -108,13 +116,7 @@ class VerifiedPrimary {
   std::shared_ptr<Answer> AskPut(const std::string& key, const std::string& value) {
     return world.Ask(WriteRequest(session_, ++sequence_, {Put(key, value)}));
   }
-  std::optional<proto::ReplicaSum> Sum() {
-    proto::ReplicaStatus status;
-    std::size_t no_keys = 0;
-    world.replica().FillStatus(&status, world.Now(), &no_keys);
-    if (!status.has_sum()) return std::nullopt;
-    return status.sum();
-  }
+  std::optional<proto::ReplicaSum> Sum() { return SumOf(&world); }
 
   LoneReplica world;
 
@@ -168,6 +170,27 @@ TEST(Verify, TheNewestIsWhatCounts) {
   primary.Commit();
   EXPECT_LT(first->response.verify_started().index(), second->response.verify_started().index());
   EXPECT_EQ(primary.Sum()->index(), second->response.verify_started().index());
+}
+
+TEST(Verify, ThatIsReplayedSumsNothing) {
+  LoneReplica primary({.entries = {EntryOf(LogIndex(1), Verify())}});
+  primary.Lead();
+  ASSERT_EQ(primary.replica().raft().applied(), LogIndex(2));
+  EXPECT_FALSE(SumOf(&primary).has_value());
+}
+
+TEST(Verify, InPlaceOfAnEntryFromBeforeTheStartIsNoReplay) {
+  raft::Entry entry = EntryOf(LogIndex(1), Verify());
+  LoneReplica follower({.entries = {entry}});
+  entry.term = Term(2);
+  raft::AppendRequest append;
+  append.entries = {entry};
+  append.commit = entry.index;
+  follower.Hear(2, entry.term, append);
+  follower.Settle();
+  follower.Pass(std::chrono::milliseconds(40));
+  follower.Settle();
+  EXPECT_TRUE(SumOf(&follower).has_value());
 }
 
 TEST(Verify, PassesWhileTheDiskIsFull) {
