@@ -1,12 +1,16 @@
 """How long three nodes with 1 GiB each take from their start until they serve."""
 
+import random
 import time
 
-from .cluster import Cluster
+from .cluster import WINDOW_S, Cluster
 
 # Bytes of a value, and single puts after the load. Many small entries take longest to replay: these are more than a node
 # leaves unflushed.
 DATA = {"large": (1024, 0), "small": (100, 2_000_000)}
+# Long enough for a node to flush early what the full load has left (decision 0056).
+LIGHT_RATE = 2000
+LIGHT_S = 150
 
 
 def Start(cluster, programs, keys):
@@ -19,19 +23,35 @@ def Start(cluster, programs, keys):
     return {"primaries_s": elected - start, "serving_s": time.monotonic() - start}
 
 
+def Put(cluster, keys, puts):
+    """At full load, once the followers have replayed, too."""
+    cluster.Ctl("status", "--wait=10m")
+    while puts > 0:
+        puts -= cluster.Bench("put", *keys, "--outstanding=1024", "--seconds=1s", f"--seed={random.getrandbits(31)}")["answered"]
+
+
 def Restarts(name, stores, rounds):
-    """Yields how the nodes ended, the store, and the figures. All stores replay the same log, so they need the same feature level."""
+    """Yields how the nodes ended, the store, and the figures. All stores use the same data, so they need the same feature level."""
     value_bytes, puts = DATA[name]
     keys = f"--value_bytes={value_bytes}", f"--keys={(1 << 30) // value_bytes}"
     with Cluster() as cluster:
         cluster.Bench("get", *keys, "--phase=load")
-        while puts > 0:
-            puts -= cluster.Bench("put", *keys, "--outstanding=1024", "--seconds=1s", f"--seed={puts}")["answered"]
+        Put(cluster, keys, puts)
         for _ in range(rounds):
             for store, programs in reversed(stores.items()):
+                Put(cluster, keys, puts // 5)  # More than was flushed early meanwhile.
                 cluster.KillAll()
-                yield "kill -9", store, Start(cluster, programs, keys)
-        # A stop changes the data. So there is only one, by the first store.
-        cluster.Ctl("verify", "--wait=10m")  # Until the followers have replayed, too.
+                yield "kill -9 at full load", store, Start(cluster, programs, keys)
+        if puts:
+            for store, programs in reversed(stores.items()):
+                cluster.KillAll()
+                Start(cluster, programs, keys)
+                for seconds in [LIGHT_S] + [WINDOW_S] * (rounds - 1):
+                    cluster.BenchWithoutErrors("put", *keys, f"--rate={LIGHT_RATE}", f"--seconds={seconds}s",
+                                               "--outstanding=20000", "--timeout=30s")
+                    cluster.KillAll()
+                    yield f"kill -9 at {LIGHT_RATE:,} puts/s", store, Start(cluster, programs, keys)
+        # Only once, by the first store.
+        Put(cluster, keys, puts)
         cluster.Do("down")
-        yield "a stop", store, Start(cluster, programs, keys)
+        yield "a stop at full load", store, Start(cluster, programs, keys)

@@ -1,6 +1,9 @@
 #include "rocks/flush_policy.h"
 
 #include <algorithm>
+#include <chrono>
+#include <functional>
+#include <vector>
 
 namespace ringfort::rocks {
 namespace {
@@ -15,6 +18,21 @@ constexpr std::uint64_t kRecentBytesMax = std::uint64_t{512} << 10;
 // The first block of RocksDB's arena.
 constexpr std::uint64_t kEmptyMemtableBytes = 2048;
 
+// A start replays so many small puts in about a second of one processor.
+constexpr std::uint64_t kReplayedWritesMax = 200'000;
+// Fewer are not worth a table.
+constexpr std::uint64_t kEarlyWritesMin = 1000;
+// About every fourth flush has the level below level 0 written again. That level has at most so
+// many bytes (max_bytes_for_level_base).
+constexpr std::uint64_t kFlushesPerCompaction = 4;
+constexpr std::uint64_t kBaseLevelBytesMax = std::uint64_t{256} << 20;
+constexpr std::uint64_t kEarlyBytesPerSecond = std::uint64_t{4} << 20;
+
+Duration PauseAfterEarlyFlush(std::uint64_t size_bytes) {
+  const std::uint64_t rewritten = std::min(size_bytes, kBaseLevelBytesMax) / kFlushesPerCompaction;
+  return std::chrono::milliseconds(1000 * rewritten / kEarlyBytesPerSecond);
+}
+
 }  // namespace
 
 void FlushPolicy::Add(Member* member) {
@@ -27,6 +45,7 @@ void FlushPolicy::Remove(Member* member) {
   const std::lock_guard lock(mutex_);
   members_.erase(member);
   unflushed_bytes_ -= member->unflushed_bytes();
+  unflushed_writes_ -= member->unflushed_writes();
   OnMembersChanged();
 }
 
@@ -56,6 +75,28 @@ bool FlushPolicy::IsDue(const Member* member) {
   if (largest == member) return true;
   largest->TryFlush();
   return false;
+}
+
+Duration FlushPolicy::FlushEarly() {
+  if (unflushed_writes_ <= kReplayedWritesMax) return Duration(0);
+  const std::lock_guard lock(mutex_);
+  std::vector<std::pair<std::uint64_t, Member*>> by_writes;
+  // What no flush would remove is no reason to flush the others.
+  std::uint64_t flushable = 0;
+  for (Member* member : members_) {
+    const std::uint64_t writes = member->unflushed_writes();
+    if (writes < kEarlyWritesMin) continue;
+    by_writes.emplace_back(writes, member);
+    flushable += writes;
+  }
+  std::ranges::sort(by_writes, std::greater());
+  for (const auto& [writes, member] : by_writes) {
+    if (flushable <= kReplayedWritesMax) break;
+    const Duration pause = PauseAfterEarlyFlush(member->size_bytes());
+    if (member->MayFlushEarly() && member->TryFlush()) return pause;
+    flushable -= writes;
+  }
+  return Duration(0);
 }
 
 }  // namespace ringfort::rocks

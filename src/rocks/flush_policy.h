@@ -12,6 +12,8 @@
 
 #include <rocksdb/write_buffer_manager.h>
 
+#include "base/time.h"
+
 namespace ringfort::rocks {
 
 /// One budget for the memtables of all replicas. Thread-safe.
@@ -21,8 +23,14 @@ class FlushPolicy {
    public:
     /// Roughly what was applied since the last flush began. Thread-safe.
     [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
-    /// Has a flush begin soon, unless something is being applied. Never waits.
-    virtual void TryFlush() = 0;
+    /// The same in log entries, or in their mutations where those are more. Thread-safe.
+    [[nodiscard]] virtual std::uint64_t unflushed_writes() const = 0;
+    /// Of all its data. Thread-safe.
+    [[nodiscard]] virtual std::uint64_t size_bytes() const = 0;
+    /// Whether a flush that memory does not ask for would do no harm now. Thread-safe.
+    [[nodiscard]] virtual bool MayFlushEarly() const = 0;
+    /// Has a flush begin soon. False: something is being applied. Never waits.
+    virtual bool TryFlush() = 0;
 
    protected:
     ~Member() = default;
@@ -37,12 +45,20 @@ class FlushPolicy {
 
   /// A member's unflushed_bytes() have changed by so many.
   void CountUnflushed(std::int64_t bytes) { unflushed_bytes_ += static_cast<std::uint64_t>(bytes); }
+  /// The same of its unflushed_writes().
+  void CountUnflushedWrites(std::int64_t writes) {
+    unflushed_writes_ += static_cast<std::uint64_t>(writes);
+  }
   /// How many bytes of RecentWrites each member may hold.
   [[nodiscard]] std::uint64_t recent_bytes_max() const { return recent_bytes_max_; }
 
   /// Something was applied to the member: whether it is to be flushed now. Where all together have
   /// too much, another may be, which is flushed here.
   [[nodiscard]] bool IsDue(const Member* member);
+  /// Where a start would replay more than 200,000 writes, has the member with the most begin a
+  /// flush [log.replay-bounded]. Returns the least pause before the next call: with it, the
+  /// compactions that follow write about 4 MiB a second. Not on a loop.
+  [[nodiscard]] Duration FlushEarly();
   /// Flushes do not keep up: what is applied must wait for them.
   [[nodiscard]] bool IsExhausted() const {
     return Freeable(memory_->memory_usage()) >= 2 * bytes_max_;
@@ -60,6 +76,7 @@ class FlushPolicy {
   const std::shared_ptr<const rocksdb::WriteBufferManager> memory_;
   const std::uint64_t bytes_max_;
   std::atomic<std::uint64_t> unflushed_bytes_{0};
+  std::atomic<std::uint64_t> unflushed_writes_{0};
   std::atomic<std::uint64_t> recent_bytes_max_{0};
   std::atomic<std::uint64_t> empty_bytes_{0};
   std::mutex mutex_;

@@ -363,7 +363,11 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
   if (!mutations.empty()) {
     if (Status status = Store(mutations, may_wait); !status.ok()) return status;
   }
-  if (const std::uint64_t entries = applied.index - applied_.index; entries > mutations.size()) {
+  const std::uint64_t entries = applied.index - applied_.index;
+  const std::uint64_t writes = std::max(entries, mutations.size());
+  unflushed_writes_ += writes;
+  place_.flushes->CountUnflushedWrites(static_cast<std::int64_t>(writes));
+  if (entries > mutations.size()) {
     const std::uint64_t bytes = (entries - mutations.size()) * kNoChangeBytes;
     no_change_bytes_ += bytes;
     CountUnflushed(static_cast<std::int64_t>(bytes));

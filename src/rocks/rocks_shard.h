@@ -118,7 +118,9 @@ class RocksShard final : public storage::ShardData,
   static Result<storage::Applied> ReadApplied(ShardPlace place, rocksdb::ReadTier tier);
 
   // FlushPolicy::Member
-  void TryFlush() override;
+  [[nodiscard]] std::uint64_t unflushed_writes() const override { return unflushed_writes_; }
+  [[nodiscard]] bool MayFlushEarly() const override;
+  bool TryFlush() override;
   // Drainer::Member
   Drainer::Next DrainPiece() override;
 
@@ -185,14 +187,18 @@ class RocksShard final : public storage::ShardData,
   void AwaitFlushesWhileThereIsRoom() const;
   /// Of one that RocksDB makes for an export, behind one of ours.
   [[nodiscard]] bool FlushWouldWaitForCompaction() const;
-  /// One that only makes reads faster must not bring RocksDB near to slowing writes down.
+  /// One that only makes reads or a start faster must not bring RocksDB near to slowing writes
+  /// down.
   [[nodiscard]] bool HasRoomForEarlyFlush() const;
+  /// Damaged data are not.
+  [[nodiscard]] bool IsCompacted() const;
   [[nodiscard]] std::uint64_t Level0Tables() const;
 
   const ShardPlace place_;
   mutable RowCache rows_;
   mutable DeadRuns dead_runs_;
   mutable std::atomic<std::uint64_t> unflushed_bytes_{0};
+  std::atomic<std::uint64_t> unflushed_writes_{0};
   /// Held while something is applied, or written that is not sealed. Locked before the others.
   mutable std::mutex applying_;
   storage::Applied written_;                     // Guarded by applying_.

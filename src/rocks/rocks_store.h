@@ -68,6 +68,9 @@ class RocksStore : public storage::ShardStore {
   /// How many entries had expired, when Reclaim looked last, and still take space.
   [[nodiscard]] std::uint64_t expired_entries() const { return expired_entries_; }
 
+  /// As FlushPolicy::FlushEarly.
+  [[nodiscard]] Duration FlushEarly() { return budgets_.flushes->FlushEarly(); }
+
   /// What flushes and compactions have written.
   [[nodiscard]] const WorkMeter& work() const { return *work_; }
   /// Deleted entries that reads of ranges had to come past since the store was opened.

@@ -103,6 +103,7 @@ Status RocksShard::BeginFlush(bool may_wait) {
     return error;
   }
   CountUnflushed(-static_cast<std::int64_t>(unflushed_bytes_));
+  place_.flushes->CountUnflushedWrites(-static_cast<std::int64_t>(unflushed_writes_.exchange(0)));
   no_change_bytes_ = 0;
   unflushed_deletes_ = 0;
   unflushed_ranges_ = {};
@@ -121,10 +122,16 @@ void RocksShard::FlushSoon(std::unique_lock<std::mutex> applying) {
   place_.drainer->Wake(this);
 }
 
-void RocksShard::TryFlush() {
+bool RocksShard::TryFlush() {
   // Each Apply of the others asks: the lock would turn this replica's own away.
-  if (flush_wanted_ && HasSealed()) return place_.drainer->Wake(this);
-  if (std::unique_lock lock(applying_, std::try_to_lock); lock) FlushSoon(std::move(lock));
+  if (flush_wanted_ && HasSealed()) {
+    place_.drainer->Wake(this);
+    return true;
+  }
+  std::unique_lock lock(applying_, std::try_to_lock);
+  if (!lock) return false;
+  FlushSoon(std::move(lock));
+  return true;
 }
 
 Result<Applied> RocksShard::flushed_applied() const {
@@ -191,9 +198,15 @@ Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush() {
 }
 
 bool RocksShard::FlushWouldWaitForCompaction() const {
-  // Damaged data are not compacted, and nothing waits for it.
-  return Level0Tables() >= kLevel0TablesMax &&
-         !place_.db->GetOptions(place_.family).disable_auto_compactions;
+  return Level0Tables() >= kLevel0TablesMax && IsCompacted();
+}
+
+bool RocksShard::IsCompacted() const {
+  return !place_.db->GetOptions(place_.family).disable_auto_compactions;
+}
+
+bool RocksShard::MayFlushEarly() const {
+  return damage().ok() && IsCompacted() && HasRoomForEarlyFlush();
 }
 
 bool RocksShard::HasRoomForEarlyFlush() const {

@@ -128,7 +128,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   node::NodeOptions options = MakeNodeOptions(config.shards);
   node_ = std::make_unique<node::Node>(std::move(options), std::move(config), dir_->identity(),
                                        std::move(services));
-  reclaims_ = std::make_unique<Reclaims>(shards_.get(), loops.front(), pool_.get());
+  store_chores_ = std::make_unique<StoreChores>(shards_.get(), loops.front(), pool_.get());
   loop_delay_ = std::make_unique<LoopDelay>(std::vector<env::Loop*>(loops.begin(), loops.end()));
   load_points_ = std::make_unique<Chore>(LoadHistory::kStep, loops.front(), pool_.get(),
                                          [this] { AddLoadPoint(); });
@@ -136,7 +136,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
       std::vector<std::string>{flags_.data_dir, dir_->log_dir(), dir_->data_dir()},
       flags_.disk_reserve_bytes, loops.front(), pool_.get(),
       [this](storage::DiskRoom room, const storage::DiskSpace& space) {
-        reclaims_->SetRoom(room);
+        store_chores_->SetRoom(room);
         node_->SetRoom(room, space.free_bytes,
                        storage::ReserveOf(space, flags_.disk_reserve_bytes));
       });
@@ -179,7 +179,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
             << dir_->identity().boot() << ", incarnation " << dir_->incarnation();
   if (Status status = OpenHttp(); !status.ok()) return status;
   disk_watch_->Start();
-  reclaims_->Start();
+  store_chores_->Start();
   AddLoadPoint();  // The first one tells of what came since.
   load_points_->Start();
   loop_delay_->Start();

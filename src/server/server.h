@@ -31,11 +31,11 @@
 #include "server/load_history.h"
 #include "server/loop_delay.h"
 #include "server/peer_finder.h"
-#include "server/reclaims.h"
 #include "server/request_meter.h"
 #include "server/request_steps.h"
 #include "server/request_traces.h"
 #include "server/server_flags.h"
+#include "server/store_chores.h"
 #include "server/trace_exporter.h"
 #include "wal/wal.h"
 
@@ -162,7 +162,7 @@ class Server final : private net::RequestHandler {
   std::unique_ptr<PeerFinder> peer_finder_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<DiskWatch> disk_watch_;
-  std::unique_ptr<Reclaims> reclaims_;
+  std::unique_ptr<StoreChores> store_chores_;
   std::unique_ptr<Chore> credentials_;
   LoadHistory load_history_;
   /// As of the last load point.

@@ -65,5 +65,18 @@ TEST(Replay, CountsEachIncrementOnce) {
   EXPECT_EQ(verified.code, 0) << verified.out << verified.err;
 }
 
+// [log.replay-bounded]. These writes take a tenth of the buffer.
+TEST(Replay, IsShortenedThoughNoMoreWritesCome) {
+  LocalCluster cluster(1, 1);
+  cluster.AddFlags({"--write_buffer_mb=128"});
+  cluster.StartAll();
+  Client client = cluster.Connect(seconds(60));
+  Batch batch("key");
+  for (int put = 0; put < 1000; ++put) batch.Put(std::to_string(put), "");
+  const std::uint64_t before = NewestTable(cluster.data_dir(1));
+  for (int batches = 0; batches < 201; ++batches) ASSERT_TRUE(client.Write(batch).ok());
+  EXPECT_TRUE(Eventually(seconds(30), [&] { return NewestTable(cluster.data_dir(1)) > before; }));
+}
+
 }  // namespace
 }  // namespace ringfort::integration

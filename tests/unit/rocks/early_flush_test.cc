@@ -1,0 +1,94 @@
+// Flushes that only shorten the next start [log.replay-bounded].
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "rocks/rocks_store.h"
+#include "storage/encoding.h"
+#include "tests/unit/rocks/await.h"
+#include "tests/unit/rocks/scratch_dir.h"
+
+namespace ringfort::rocks {
+namespace {
+
+class EarlyFlush : public testing::Test {
+ protected:
+  using Shards = std::set<std::uint32_t>;
+
+  static storage::ShardStore::Name NameOf(std::uint32_t shard) {
+    return {ShardId(shard), storage::Generation(1)};
+  }
+  /// So many log entries, with so many puts together.
+  void Apply(std::uint32_t shard, std::uint64_t entries, std::size_t puts = 1,
+             std::size_t value_bytes = 1) {
+    ASSERT_TRUE(store_->Create({NameOf(shard)}).ok());
+    const auto data = std::static_pointer_cast<RocksShard>(store_->Open(NameOf(shard)).value());
+    data_[shard] = data;
+    const storage::Mutation put{
+        storage::Mutation::Kind::kPut, storage::EncodeDataKey("key", ""),
+        storage::EncodeValue(LogIndex(1), std::string(value_bytes, 'x'), {})};
+    ASSERT_TRUE(
+        data->Apply(std::vector(puts, put), At(data->applied().index.value() + entries), true)
+            .ok());
+  }
+  /// Those whose flush has begun, after one more call.
+  Shards FlushedAfterALook() {
+    pause_ = store_->FlushEarly();
+    Shards flushed;
+    for (const auto& [shard, data] : data_) {
+      if (data->unflushed_bytes() == 0) flushed.insert(shard);
+    }
+    return flushed;
+  }
+
+  ScratchDir scratch_;
+  std::unique_ptr<RocksStore> store_ = RocksStore::Open(scratch_.options()).value();
+  std::map<std::uint32_t, std::shared_ptr<RocksShard>> data_;
+  Duration pause_{0};
+};
+
+TEST_F(EarlyFlush, TakesTheLongestReplayFirstUntilTheRestIsShort) {
+  Apply(1, 90'000);
+  Apply(2, 130'000);
+  Apply(3, 120'000);
+  Apply(4, 110'000);
+  EXPECT_EQ(FlushedAfterALook(), Shards{2});
+  EXPECT_EQ(FlushedAfterALook(), (Shards{2, 3}));
+  EXPECT_EQ(FlushedAfterALook(), (Shards{2, 3}));
+  EXPECT_TRUE(Await([&] { return data_[2]->flushed_applied().value() == At(130'000); },
+                    std::chrono::seconds(30)));
+}
+
+TEST_F(EarlyFlush, CountsEachPutOfABatch) {
+  Apply(1, 99'999);
+  Apply(2, 100'000);
+  Apply(2, 1, 2);
+  EXPECT_EQ(FlushedAfterALook(), Shards{2});
+}
+
+TEST_F(EarlyFlush, DamagedDataAndFewWritesDoNotCount) {
+  Apply(1, 150'000);
+  ASSERT_TRUE(store_->MarkDamaged(NameOf(1), Status(Code::kCorruption, "a bad block")).ok());
+  Apply(2, 110'000);
+  Apply(3, 90'000);
+  Apply(4, 999);
+  EXPECT_EQ(FlushedAfterALook(), Shards{});
+  Apply(4, 1);
+  EXPECT_EQ(FlushedAfterALook(), Shards{2});
+}
+
+TEST_F(EarlyFlush, OfMuchDataAsksForAPause) {
+  Apply(1, 100'000);
+  Apply(2, 110'000, 1, std::size_t{8} << 20);
+  EXPECT_EQ(FlushedAfterALook(), Shards{2});
+  EXPECT_GE(pause_, std::chrono::milliseconds(500));
+  EXPECT_LT(pause_, std::chrono::milliseconds(600));
+}
+
+}  // namespace
+}  // namespace ringfort::rocks
