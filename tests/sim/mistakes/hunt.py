@@ -4,6 +4,7 @@
 Each patch says in its head "Found within: N seeds". The seeds 1 to N are run, with 3 and with 5
 nodes, until something is wrong. "Run with: FLAG" adds a flag of the simulator. "Begin at: seed K"
 changes only their order, to K...N and 1...K-1: it names the seed that found a slow one last.
+A change of the protocol moves those seeds; --write names them anew.
 """
 
 import argparse
@@ -15,6 +16,7 @@ import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 SECONDS = 20  # Of faults in each run, simulated.
+SLOW_S = 10
 
 
 def head_of(name):
@@ -39,6 +41,12 @@ def order_of(name):
     if not 1 <= first <= seeds:
         sys.exit(f"error: {name}.patch begins at seed {first} (name one from 1 to {seeds})")
     return [part for part in (range(first, seeds + 1), range(1, first)) if part]
+
+
+def begin_at(name, seed):
+    path = HERE / f"{name}.patch"
+    text = re.sub(r"^Begin at: .*\n", "", path.read_text(), flags=re.MULTILINE)
+    path.write_text(re.sub(r"^Found within: .*\n", rf"\g<0>Begin at: seed {seed}\n", text, flags=re.MULTILINE))
 
 
 def hunt(bin_dir, name):
@@ -77,6 +85,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--bin", required=True, type=pathlib.Path, help="where ringfort-sim-* are")
     parser.add_argument("--all", action="store_true", help="every mistake")
+    parser.add_argument("--write", action="store_true", help="each patch is to begin at the seed that found it")
     parser.add_argument("names", nargs="*")
     args = parser.parse_args()
     names = sorted(path.stem for path in HERE.glob("*.patch")) if args.all else args.names
@@ -88,8 +97,13 @@ def main():
         began = time.monotonic()
         found, seed, checker, simulated, what = hunt(args.bin, name)
         rows.append((name, seed, checker, simulated))
-        print(f"[{i}/{len(names)}] {name}: seed {seed}, {checker}: {what} "
-              f"({time.monotonic() - began:.1f} s)", flush=True)
+        took = time.monotonic() - began
+        print(f"[{i}/{len(names)}] {name}: seed {seed}, {checker}: {what} ({took:.1f} s)", flush=True)
+        if found and (number := int(seed.split()[0])) != order_of(name)[0].start:
+            if args.write:
+                begin_at(name, number)
+            elif took > SLOW_S:
+                print(f"slow hunt: {took:.0f} s (tests/sim/mistakes/hunt.py --bin={args.bin} --write {name})")
 
     titles = ("mistake", "found at seed", "by", "simulated s")
     widths = [max(len(row[i]) for row in [titles, *rows]) for i in range(4)]
