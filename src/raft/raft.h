@@ -262,8 +262,8 @@ class Raft {
   [[nodiscard]] bool succeeds_itself() const {
     return role_ == Role::kCandidate && campaign_.transfer_from == self_;
   }
-  /// The voter to hand the role over to: connected and whole; if possible without a backlog to
-  /// apply; then with the longest log. None when nobody keeps up.
+  /// The voter to hand the role over to: connected and whole; if possible with little to receive
+  /// and no backlog to apply; then with the longest log. None when nobody keeps up.
   [[nodiscard]] ReplicaId BestSuccessor(
       const std::function<bool(const Member&)>& may_lead = nullptr) const;
   /// Nothing is under way and everybody who can be reached knows so: until something happens, no

@@ -18,7 +18,7 @@ namespace ringfort::server {
 class StoreChores {
  public:
   StoreChores(rocks::RocksStore* store, env::Loop* loop, env::Executor* pool)
-      : store_(store), looks_(kLookPause, loop, pool, [this] { Look(); }) {}
+      : store_(store), loop_(loop), looks_(kLookPause, loop, pool, [this] { Look(); }) {}
 
   /// Once.
   void Start() { looks_.Start(); }
@@ -26,34 +26,34 @@ class StoreChores {
   void SetRoom(storage::DiskRoom room) { room_ = room; }
 
  private:
-  using Clock = std::chrono::steady_clock;
   static constexpr Duration kLookPause = std::chrono::seconds(2);
   static constexpr Duration kReclaimPause = std::chrono::minutes(5);
 
   void Look() {
     const storage::DiskRoom room = room_;
-    if (room == storage::DiskRoom::kEnough && Clock::now() >= flush_from_) {
-      flush_from_ = Clock::now() + store_->FlushEarly();
+    if (room == storage::DiskRoom::kEnough && loop_->Now() >= flush_from_) {
+      flush_from_ = loop_->Now() + store_->FlushEarly();
     }
     ReclaimIfDue(room);
   }
 
   /// For at most a tenth of the time. On a full disk with each look, and for at most half of it.
   void ReclaimIfDue(storage::DiskRoom room) {
-    const Clock::time_point began = Clock::now();
+    const MonotonicTime began = loop_->Now();
     const Duration pause =
         room == storage::DiskRoom::kEnough ? std::max(kReclaimPause, 9 * took_) : took_;
     if (began < ended_ + pause) return;
     store_->Reclaim(room);
-    ended_ = Clock::now();
+    ended_ = loop_->Now();
     took_ = ended_ - began;
   }
 
   rocks::RocksStore* const store_;
+  const env::Loop* const loop_;
   std::atomic<storage::DiskRoom> room_{storage::DiskRoom::kEnough};
-  Clock::time_point flush_from_;
+  MonotonicTime flush_from_ = kNever;
   /// Of the last reclaim.
-  Clock::time_point ended_ = Clock::now();
+  MonotonicTime ended_ = loop_->Now();
   Duration took_{0};
   Chore looks_;
 };

@@ -237,5 +237,26 @@ TEST_F(LeadingReplica, TakesNoOrderForASuccessorWithABacklog) {
   }
 }
 
+TEST_F(LeadingReplica, ThatIsRemovedPrefersTheLongestLogToNoBacklog) {
+  proto::ShardOrder order;
+  order.set_members_index(world_.replica().raft().members().index.value());
+  for (const std::uint32_t node : {2U, 3U}) order.mutable_change()->add_voters(node);
+  world_.replica().ApplyOrder(order, world_.Now());
+  world_.Settle();
+  ASSERT_TRUE(world_.replica().raft().members().joint());
+  for (const std::uint32_t node : {2U, 3U}) world_.Acknowledge(node);
+  world_.Settle();
+  world_.Acknowledge(3);
+  world_.Ask(OpenRequest());
+  world_.Settle();
+  world_.Acknowledge(2, /*with_backlog=*/true);
+  world_.Settle();
+  std::vector<NodeId> chosen;
+  for (const auto& sent : world_.TakeMessages()) {
+    if (std::holds_alternative<raft::TimeoutNow>(sent.message.body)) chosen.push_back(sent.to);
+  }
+  EXPECT_EQ(chosen, std::vector{NodeId(2)});
+}
+
 }  // namespace
 }  // namespace ringfort::replica

@@ -6,9 +6,11 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "rocks/rocks_store.h"
+#include "server/store_chores.h"
 #include "storage/encoding.h"
 #include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
@@ -36,9 +38,12 @@ class EarlyFlush : public testing::Test {
         data->Apply(std::vector(puts, put), At(data->applied().index.value() + entries), true)
             .ok());
   }
-  /// Those whose flush has begun, after one more call.
   Shards FlushedAfterALook() {
     pause_ = store_->FlushEarly();
+    return Flushed();
+  }
+  /// Those whose flush has begun.
+  [[nodiscard]] Shards Flushed() const {
     Shards flushed;
     for (const auto& [shard, data] : data_) {
       if (data->unflushed_bytes() == 0) flushed.insert(shard);
@@ -88,6 +93,44 @@ TEST_F(EarlyFlush, OfMuchDataAsksForAPause) {
   EXPECT_EQ(FlushedAfterALook(), Shards{2});
   EXPECT_GE(pause_, std::chrono::milliseconds(500));
   EXPECT_LT(pause_, std::chrono::milliseconds(600));
+}
+
+/// Runs what is posted at once, and its one timer when the test says so.
+class LoopByHand final : public env::Loop {
+ public:
+  void Post(env::Task task) override { task(); }
+  [[nodiscard]] MonotonicTime Now() const override { return now_; }
+  env::TimerId RunAt(MonotonicTime /*when*/, env::Task task) override {
+    timer_ = std::move(task);
+    return {};
+  }
+  void Cancel(env::TimerId /*timer*/) override { timer_ = nullptr; }
+  void FireAfter(int milliseconds) {
+    now_ += std::chrono::milliseconds(milliseconds);
+    std::exchange(timer_, nullptr)();
+  }
+
+ private:
+  MonotonicTime now_;
+  env::Task timer_;
+};
+
+TEST_F(EarlyFlush, OfAServerWaitsForRoomAndKeepsItsPause) {
+  Apply(1, 105'000);
+  Apply(2, 110'000, 1, std::size_t{8} << 20);
+  Apply(3, 100'000);
+  LoopByHand loop;
+  server::StoreChores chores(store_.get(), &loop, &loop);
+  chores.Start();
+  chores.SetRoom(storage::DiskRoom::kFull);
+  loop.FireAfter(2000);
+  EXPECT_EQ(Flushed(), Shards{});
+  chores.SetRoom(storage::DiskRoom::kEnough);
+  loop.FireAfter(2000);
+  loop.FireAfter(400);
+  EXPECT_EQ(Flushed(), Shards{2});
+  loop.FireAfter(200);
+  EXPECT_EQ(Flushed(), (Shards{1, 2}));
 }
 
 }  // namespace
