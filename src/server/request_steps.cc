@@ -92,15 +92,4 @@ std::vector<monitor::StepFigures> RequestSteps::Read() const {
   return figures;
 }
 
-RequestSteps::Reads RequestSteps::reads() const {
-  Reads reads;
-  const std::vector<monitor::StepFigures> figures = Read();
-  for (std::size_t step = kFirstRead; step < kSteps; ++step) {
-    const std::uint64_t count = figures[step].durations.count();
-    reads.all += count;
-    if ((step - kFirstRead) % 2 == 1) reads.from_disk += count;
-  }
-  return reads;
-}
-
 }  // namespace ringfort::server

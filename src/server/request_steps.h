@@ -27,12 +27,6 @@ class RequestSteps final : public replica::RequestTimesListener {
   void OnRead(ShardId shard, const replica::ReadTimes& times) override;
 
   [[nodiscard]] std::vector<monitor::StepFigures> Read() const;
-  /// Reads that memory alone could not answer, and all of them.
-  struct Reads {
-    std::uint64_t from_disk = 0;
-    std::uint64_t all = 0;
-  };
-  [[nodiscard]] Reads reads() const;
   [[nodiscard]] std::uint64_t slow_requests() const { return slow_requests_; }
 
  private:

@@ -65,8 +65,10 @@ TEST_F(RequestStepsTest, ReadsAreToldApartByTheirWay) {
                              .ended = At(250),
                              .way = replica::ReadWay::kReadIndex,
                              .from_disk = true});
-  EXPECT_EQ(steps_.reads().all, 2U);
-  EXPECT_EQ(steps_.reads().from_disk, 1U);
+  for (const auto& step : steps_.Read()) {
+    const bool was_taken = step.name == "lease" || step.name == "readindex, disk";
+    EXPECT_EQ(step.durations.count(), was_taken ? 1U : 0U) << step.name;
+  }
   EXPECT_THAT(said_, ElementsAre("shard 1: a read took 250.0 ms: 150.0 ms to hear of a majority, "
                                  "100.0 ms to read from disk"));
 }
