@@ -186,7 +186,6 @@ void Node::HandlePoints(const std::shared_ptr<IncomingPoints>& batch) {
 void Node::SubmitPoints(ShardLoop* loop, IncomingPoints* batch,
                         const std::vector<std::size_t>& places, MonotonicTime arrived) {
   const MonotonicTime taken_at = loop->Now();
-  const replica::ReadTimes times{.arrived = arrived, .began = taken_at, .ended = taken_at};
   MonotonicTime now = taken_at;
   for (const std::size_t place : places) {
     const wire::PointRequest point = batch->points()[place];
@@ -202,7 +201,7 @@ void Node::SubmitPoints(ShardLoop* loop, IncomingPoints* batch,
     if (point.put) {
       replica->Put(point, {.arrived = arrived, .proposed = now}, deadline, &caller);
     } else {
-      replica->Get(point, times, &caller);
+      replica->Get(point, {.arrived = arrived, .began = taken_at, .ended = now}, &caller);
     }
     const MonotonicTime began = std::exchange(now, loop->Now());
     replica->NoteBusy(began, now);

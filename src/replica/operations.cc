@@ -16,6 +16,8 @@ namespace {
 
 /// What conditions and increments may read before the rest is left to the pool.
 constexpr std::size_t kReadOnLoopMax = std::size_t{1} << 20;
+/// So many reads of a batch on a loop may go as far as the page cache.
+constexpr std::size_t kPageCacheReadsMax = 32;
 
 Status TooMuchForALoop() {
   return {Code::kUnavailable, "the values are too large to be read on a loop"};
@@ -250,7 +252,9 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
     return std::optional<std::string>();
   }
   std::optional<std::string> stored;
-  const Result<bool> found = data_->Read(raw_key, batch->depth, [&](std::string_view value) {
+  storage::ReadDepth depth = batch->depth;
+  if (++batch->reads <= kPageCacheReadsMax) depth = std::max(depth, storage::ReadDepth::kPageCache);
+  const Result<bool> found = data_->Read(raw_key, depth, [&](std::string_view value) {
     batch->read_bytes += value.size();
     if (!is_too_much()) stored = value;
   });

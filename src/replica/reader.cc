@@ -54,7 +54,7 @@ Status AnswerGet(const storage::ShardData& data, const proto::Get& get, storage:
   for (const proto::Key& key : get.keys()) {
     const int done = got->entries_size();
     if (is_over && done > 0 && done % kKeysBetweenLooks == 0 && is_over()) return TooLate();
-    if (depth == storage::ReadDepth::kMemory && bytes > kGetInMemoryBytesMax) {
+    if (depth != storage::ReadDepth::kDisk && bytes > kGetInMemoryBytesMax) {
       return Status(Code::kUnavailable, "the values are too large to be read on a loop");
     }
     const std::string raw_key = storage::EncodeDataKey(key.shard_key(), key.sort_key());

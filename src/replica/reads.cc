@@ -16,10 +16,18 @@ constexpr int kKeysOnLoopMax = 64;
 /// Where the last answers were larger, gets wait for a turn: there that bound holds for all
 /// connections together.
 constexpr std::size_t kAtOnceBytesMax = std::size_t{64} << 10;
+constexpr Duration kPageCacheTimeMax = std::chrono::milliseconds(10);
 
 bool FromAnyReplica(const proto::Request& request) {
   return (request.has_get() && request.get().consistency() == proto::Get::ANY_REPLICA) ||
          (request.has_scan() && request.scan().consistency() == proto::Get::ANY_REPLICA);
+}
+
+/// However many reads wait, they keep the loop in the page cache only for a while
+/// [node.loop-reads].
+storage::ReadDepth DepthOnLoop(MonotonicTime arrived, MonotonicTime now) {
+  return now < arrived + kPageCacheTimeMax ? storage::ReadDepth::kPageCache
+                                           : storage::ReadDepth::kMemory;
 }
 
 /// How far a scan came that was broken off is not known. To copy a byte takes about a nanosecond.
@@ -104,11 +112,16 @@ void Replica::Get(const wire::PointRequest& get, const ReadTimes& times, PointCa
     answered_bytes_ += load_.CountAnswer(got);
     caller->Answer(got);
   };
-  const Status status = ReadEntry(*data_, storage::EncodeDataKey(get.shard_key, get.sort_key),
-                                  storage::ReadDepth::kMemory, &time, std::cref(answer));
+  const Status status =
+      ReadEntry(*data_, storage::EncodeDataKey(get.shard_key, get.sort_key),
+                DepthOnLoop(times.arrived, times.ended), &time, std::cref(answer));
   if (answered_bytes_ > kAtOnceBytesMax) host_->Wake(this);  // A turn begins the count anew.
   if (!status.ok() || time.is_behind) return OnUnanswered(caller->Unpack(), status);
-  if (auto* const listener = host_->times_listener()) listener->OnRead(shard_, times);
+  if (auto* const listener = host_->times_listener()) {
+    // Without its own lookup, which saves a reading of the clock.
+    listener->OnRead(shard_,
+                     {.arrived = times.arrived, .began = times.ended, .ended = times.ended});
+  }
 }
 
 void Replica::StartReads(MonotonicTime now) {
@@ -238,9 +251,13 @@ void Replica::AnswerNow(Request request, MonotonicTime now) {
   proto::Response response;
   ReadTime time = TimeOf(request, now);
   const MonotonicTime began = host_->Now();
+  // Several keys share one way through the pool, and there each is looked up only once.
+  const storage::ReadDepth depth = request.body.get().keys_size() > 1
+                                       ? storage::ReadDepth::kMemory
+                                       : DepthOnLoop(request.arrived, began);
   std::size_t work_bytes = 0;
-  const Status status = AnswerRead(*data_, request.body, storage::ReadDepth::kMemory, &time,
-                                   &response, nullptr, &work_bytes);
+  const Status status =
+      AnswerRead(*data_, request.body, depth, &time, &response, nullptr, &work_bytes);
   answered_bytes_ += work_bytes;
   if (!status.ok() && request.body.has_scan()) answered_bytes_ += BytesOfTime(host_->Now() - began);
   if (answered_bytes_ > kAtOnceBytesMax) host_->Wake(this);  // A turn begins the count anew.
@@ -251,8 +268,7 @@ void Replica::AnswerNow(Request request, MonotonicTime now) {
   if (!status.ok() || time.is_behind) return OnUnanswered(std::move(request), status);
   ChargeUnshown(request, work_bytes, response, now);
   load_.CountAnswer(response);
-  // To look it up took no longer than to read the clock again would.
-  NoteEnd(request, {.began = now, .ended = now, .from_disk = false});
+  NoteEnd(request, {.began = began, .ended = host_->Now(), .from_disk = false});
   request.reply(std::move(response));
 }
 

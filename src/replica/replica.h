@@ -92,7 +92,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// was read after it had arrived: the lease is judged by it.
   bool TryGet(Request* get, MonotonicTime now);
   /// Answers a get that is within the limits from memory, under the lease; else takes it as a
-  /// request. `times.began` is as `now` above. Who has the loop accounts for it by NoteBusy.
+  /// request. `times.began` is as `now` above, `times.ended` is now. Who has the loop accounts for
+  /// it by NoteBusy.
   void Get(const wire::PointRequest& get, const ReadTimes& times, PointCaller* caller);
   /// Proposes a put that is within the limits, unless it has to wait or is to be refused: then it
   /// is taken as a request. `times.proposed` is now. It is accounted for as a get is. Not from

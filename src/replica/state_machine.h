@@ -82,6 +82,7 @@ class StateMachine final : private storage::MemoryState {
       ShardTime expires_at;
     };
     std::unordered_map<std::string, Known, SecretHash> known;
+    std::size_t reads = 0;
     std::size_t read_bytes = 0;
     /// Of values that are written again though no command carried them: by all entries so far, and
     /// by those before the one that is being applied.

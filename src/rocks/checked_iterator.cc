@@ -1,6 +1,5 @@
 #include "rocks/checked_iterator.h"
 
-#include <chrono>
 #include <string>
 
 #include "base/check.h"
@@ -8,16 +7,13 @@
 namespace ringfort::rocks {
 
 CheckedIterator::CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
-                                 const rocksdb::ReadOptions& options)
-    : db_(db), family_(family), options_(options) {
+                                 const rocksdb::ReadOptions& options, std::size_t page_cache_bytes)
+    : db_(db), family_(family), options_(options), page_cache_bytes_(page_cache_bytes) {
   rocksdb::ReadOptions watched = options;
   watched.fill_cache = true;
-  if (options.read_tier == rocksdb::kBlockCacheTier) {
-    // On that tier a table that is not open leaves no trace. A deadline that is long past keeps
-    // RocksDB from the disk just as well.
-    watched.read_tier = rocksdb::kReadAllTier;
-    watched.deadline = std::chrono::microseconds(1);
-  }
+  // On kBlockCacheTier a table that is not open leaves no trace. So Watch keeps RocksDB from the
+  // disk.
+  watched.read_tier = rocksdb::kReadAllTier;
   Watch([&] { iterator_.reset(db->NewIterator(watched, family)); });
   if (!options.fill_cache) OpenWitness();
 }

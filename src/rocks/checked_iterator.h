@@ -1,11 +1,13 @@
 // An iterator that never goes on behind a read that has failed (decision 0036).
 #pragma once
 
+#include <cstddef>
 #include <memory>
 
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
 
+#include "rocks/page_cache.h"
 #include "rocks/read_watch.h"
 
 namespace ringfort::rocks {
@@ -15,10 +17,11 @@ namespace ringfort::rocks {
 /// An error is final. One thread at a time.
 class CheckedIterator {
  public:
-  /// The database is set up for ReadWatch. `family` outlives this, unless `options` are without
-  /// fill_cache, as those of a long walk are.
+  /// The database is set up for ReadWatch and PageCacheOnly. `family` outlives this, unless
+  /// `options` are without fill_cache, as those of a long walk are. On kBlockCacheTier it may also
+  /// read `page_cache_bytes` in all.
   CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
-                  const rocksdb::ReadOptions& options);
+                  const rocksdb::ReadOptions& options, std::size_t page_cache_bytes = 0);
 
   void SeekToFirst() {
     Watch([this] { iterator_->SeekToFirst(); });
@@ -49,7 +52,14 @@ class CheckedIterator {
  private:
   void Watch(const auto& step) {
     ReadWatch watch(options_.fill_cache);
-    step();
+    if (options_.read_tier == rocksdb::kBlockCacheTier) {
+      PageCacheOnly scope(page_cache_bytes_);
+      step();
+      page_cache_bytes_ = scope.bytes_left();
+      failed_ = failed_ || scope.missed();
+    } else {
+      step();
+    }
     failed_ = failed_ || watch.saw_failure();
   }
   void OpenWitness();
@@ -57,6 +67,8 @@ class CheckedIterator {
   rocksdb::DB* const db_;
   rocksdb::ColumnFamilyHandle* const family_;
   const rocksdb::ReadOptions options_;
+  /// What is left of them.
+  std::size_t page_cache_bytes_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
   /// One that knows nothing of deleted ranges: it shows too much, but forgets no error.
   std::unique_ptr<rocksdb::Iterator> witness_;

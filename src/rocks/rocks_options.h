@@ -18,6 +18,7 @@
 #include "rocks/bad_sectors.h"
 #include "rocks/expiry_filters.h"
 #include "rocks/flush_policy.h"
+#include "rocks/page_cache.h"
 #include "rocks/patient_writes.h"
 
 namespace ringfort::rocks {
@@ -31,6 +32,8 @@ struct Options {
   bool expect_existing = false;
 
   std::uint64_t block_cache_bytes = std::uint64_t{512} << 20;
+  /// Without it, ReadDepth::kPageCache goes no further than kMemory.
+  bool page_cache_reads = true;
   /// All memtables together. At this size the largest is flushed; at twice this size Apply waits or
   /// answers kOverloaded. An idle replica takes 2 KiB of it (and 66 KiB beside it), one with a
   /// few writes 10 KiB.
@@ -46,8 +49,8 @@ struct Options {
   /// It cannot refuse: where the log failed, it must stop the node. Usable until the store is
   /// closed.
   std::function<void()> before_flush;
-  /// Tests give one that is slow or fails.
-  std::shared_ptr<rocksdb::FileSystem> file_system = rocksdb::FileSystem::Default();
+  /// Tests wrap it in one that is slow or fails.
+  std::shared_ptr<rocksdb::FileSystem> file_system = PageCacheOnly::MakeFileSystem();
   /// Of writes that fail, or find the disk full.
   WriteFailureHooks write_failures;
   /// What imports leave free of the disk, as storage::ReserveOf has it.

@@ -41,6 +41,7 @@ struct ShardPlace {
   const DamageMarks* marks;
   /// Deleted entries that reads of ranges came past.
   std::atomic<std::uint64_t>* tombstones_skipped;
+  bool page_cache_reads;
   /// As it was found when the store was opened.
   Status damage;
 };
@@ -126,6 +127,9 @@ class RocksShard final : public storage::ShardData,
 
   /// Holds nothing where it would have to wait and may not.
   static std::unique_lock<std::mutex> Lock(std::mutex* mutex, bool may_wait);
+  /// Asks RocksDB. Incomplete: `depth` is not enough.
+  rocksdb::Status Lookup(std::string_view key, storage::ReadDepth depth,
+                         rocksdb::PinnableSlice* value) const;
   /// Of what RocksDB has, with state_mutex_. Lets go of `until_viewed`, if that holds a lock,
   /// before it reads.
   [[nodiscard]] Result<storage::RangePage> ReadPage(

@@ -80,6 +80,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .errors = errors_.get(),
                           .marks = marks_.get(),
                           .tombstones_skipped = &tombstones_skipped_,
+                          .page_cache_reads = page_cache_reads_.ok(),
                           .damage = family.damage});
     if (!shard.ok()) return shard.status();
     family.shard = *std::move(shard);

@@ -76,6 +76,9 @@ class RocksStore : public storage::ShardStore {
   /// Deleted entries that reads of ranges had to come past since the store was opened.
   [[nodiscard]] std::uint64_t tombstones_skipped() const { return tombstones_skipped_; }
 
+  /// Ok, or why ReadDepth::kPageCache goes no further than kMemory.
+  [[nodiscard]] const Status& page_cache_reads() const { return page_cache_reads_; }
+
   /// Ok, or the first error of a write, flush or compaction. It is final: Apply and Flush fail with
   /// it from then on, and the node must stop.
   [[nodiscard]] Status health() const { return errors_->health(); }
@@ -144,6 +147,7 @@ class RocksStore : public storage::ShardStore {
   Drainer drainer_;
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb::ColumnFamilyHandle* default_family_ = nullptr;
+  Status page_cache_reads_{Code::kUnsupported, "as was asked for"};
 
   std::atomic<std::uint64_t> tombstones_skipped_{0};
   std::atomic<std::uint64_t> expired_entries_{0};

@@ -4,6 +4,7 @@
 #include <rocksdb/perf_context.h>
 
 #include "rocks/checked_iterator.h"
+#include "rocks/page_cache.h"
 #include "rocks/rocks_shard.h"
 #include "rocks/rocks_status.h"
 #include "storage/page_builder.h"
@@ -27,6 +28,9 @@ constexpr std::uint64_t kStepsBackOfAPageMax = 4'000;
 /// In the pool it looks after so many whether somebody still waits: a few milliseconds.
 constexpr std::uint64_t kSkippedAtOnce = 10'000;
 
+/// Of the blocks for one key or page. To check and unpack more takes too long for a loop.
+constexpr std::size_t kPageCacheBytesMax = std::size_t{64} << 10;
+
 /// Fewer dead entries are walked sooner than they are noted.
 constexpr std::uint64_t kDeadRunMin = 16;
 /// A replica's dead runs take at most this part of what its recent writes may.
@@ -34,12 +38,16 @@ constexpr std::size_t kDeadRunsShare = 4;
 
 rocksdb::ReadOptions AtDepth(ReadDepth depth) {
   rocksdb::ReadOptions options;
-  if (depth == ReadDepth::kMemory) {
+  if (depth != ReadDepth::kDisk) {
     options.read_tier = rocksdb::kBlockCacheTier;
     // A run of deleted entries is passed over in the pool: there is no end to what a loop would.
     options.max_skippable_internal_keys = kSkippedInMemoryMax;
   }
   return options;
+}
+
+std::size_t PageCacheBytes(const ShardPlace& place, ReadDepth depth) {
+  return depth == ReadDepth::kPageCache && place.page_cache_reads ? kPageCacheBytesMax : 0;
 }
 
 Status TooManySteps() {
@@ -129,6 +137,22 @@ class RocksCursor final : public storage::Cursor {
 
 }  // namespace
 
+rocksdb::Status RocksShard::Lookup(std::string_view key, ReadDepth depth,
+                                   rocksdb::PinnableSlice* value) const {
+  rocksdb::Status read = place_.db->Get(AtDepth(depth), place_.family, key, value);
+  if (depth == ReadDepth::kDisk) return read;
+  // Of a table that is not open, kBlockCacheTier says "the key may exist": ok, and an empty value.
+  // (DB::KeyMayExist tells the two apart, but not an error from an absent key.)
+  if (read.ok() && value->empty()) return rocksdb::Status::Incomplete("a table is not open");
+  if (!read.IsIncomplete() || PageCacheBytes(place_, depth) == 0) return read;
+  // This would wait for another thread that opens a table which it needs. So it comes second: the
+  // table that missed is open, and nearly always has the key (decision 0057).
+  value->Reset();
+  PageCacheOnly scope(kPageCacheBytesMax);
+  const rocksdb::Status again = place_.db->Get({}, place_.family, key, value);
+  return !scope.missed() && (again.ok() || again.IsNotFound()) ? again : read;
+}
+
 Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeValue& take) const {
   {
     const std::lock_guard lock(mutex_);
@@ -142,16 +166,9 @@ Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeV
   if (rows_.Find(key, take)) return true;
   const RowCache::Moment moment = rows_.now();
   rocksdb::PinnableSlice slice;
-  const rocksdb::Status read =
-      place_.db->Get(AtDepth(depth), place_.family, rocksdb::Slice(key.data(), key.size()), &slice);
+  const rocksdb::Status read = Lookup(key, depth, &slice);
   if (read.IsNotFound()) return false;
   if (!read.ok()) return ReadStatus(read, "read from " + place_.family->GetName());
-  // Of a table that is not open, kBlockCacheTier says "the key may exist": ok, and an empty value.
-  // (DB::KeyMayExist tells the two apart, but not an error from an absent key.)
-  if (depth == ReadDepth::kMemory && slice.empty()) {
-    return Status(Code::kUnavailable,
-                  "the table of " + place_.family->GetName() + " is not open (read from disk)");
-  }
   const std::string_view value(slice.data(), slice.size());
   rows_.Offer(key, value, moment);
   take(value);
@@ -185,7 +202,7 @@ std::uint64_t RocksShard::MemtableSteps() {
 Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
                                        std::unique_lock<std::mutex> until_viewed) const {
   if (query.end.has_value() && *query.end <= query.begin) return RangePage();
-  if (depth == ReadDepth::kMemory && HidesMany()) return TooManySteps();
+  if (depth != ReadDepth::kDisk && HidesMany()) return TooManySteps();
   const bool skips_runs = query.living_at && !query.reverse;
   std::optional<std::string> behind_run;
   if (skips_runs) behind_run = dead_runs_.EndOfRunAt(query.begin);
@@ -213,12 +230,12 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   const std::uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
   const std::uint64_t skipped_before = skipped;
   const std::uint64_t steps_before = MemtableSteps();
-  CheckedIterator iterator(place_.db, place_.family, options);
+  CheckedIterator iterator(place_.db, place_.family, options, PageCacheBytes(place_, depth));
   storage::PageBuilder page(query, depth, time_);  // [expiry.scan-time]
   if (until_viewed) until_viewed.unlock();
   query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
   const auto gives_up = [&] {
-    return depth == ReadDepth::kMemory &&
+    return depth != ReadDepth::kDisk &&
            (skipped - skipped_before > kSkippedOfAPageMax ||
             MemtableSteps() - steps_before >
                 (query.reverse ? kStepsBackOfAPageMax : kStepsOfAPageMax));

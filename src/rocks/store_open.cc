@@ -99,6 +99,9 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(Options options) {
   if (Status opened = store->OpenFiles(exists); !opened.ok()) return opened;
   if (Status checked = store->CheckFormat(); !checked.ok()) return checked;
   if (Status checked = store->CheckIncarnation(); !checked.ok()) return checked;
+  if (store->options_.page_cache_reads) {
+    store->page_cache_reads_ = PageCacheOnly::Probe(store->options_.dir + "/CURRENT");
+  }
   store->budgets_.reads->BeginToJudge();
   store->budgets_.writes->BeginToWait();
   return store;

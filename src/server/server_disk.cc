@@ -167,6 +167,7 @@ Status Server::OpenDisk() {
   log_options.durability = flags_.durability;
   rocks::Options shard_options;
   shard_options.block_cache_bytes = flags_.memory.cache_bytes;
+  shard_options.page_cache_reads = flags_.page_cache_reads;
   shard_options.write_buffer_bytes = flags_.memory.write_buffer_bytes;
   shard_options.background_bytes_per_second = flags_.background_bytes_per_second;
   shard_options.disk_reserve_bytes = flags_.disk_reserve_bytes;
@@ -187,6 +188,10 @@ Status Server::OpenDisk() {
   LOG(INFO) << "of its memory, " << (flags_.memory.cache_bytes >> 20) << " MiB are for the cache, "
             << (flags_.memory.write_buffer_bytes >> 20) << " for memtables, "
             << (flags_.memory.client_bytes >> 20) << " for clients";
+  if (const Status& reads = stores->shards->page_cache_reads(); !reads.ok()) {
+    LOG(INFO) << "page cache reads are off, so misses of the block cache cost more: "
+              << reads.message();
+  }
   if (!stores->damage.empty()) LOG(ERROR) << stores->damage;
   log_ = std::move(stores->log);
   shards_ = std::move(stores->shards);

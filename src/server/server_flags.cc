@@ -132,6 +132,10 @@ DEFINE_uint32(client_scans, 0, "so many scans each client may have under way her
 DEFINE_uint32(client_connections, 0, "so many connections each client may have here; 0: no limit");
 DEFINE_uint32(nodes_on_machine, 1, "how many nodes share the memory that --memory_mb=0 stands for");
 DEFINE_uint32(cache_mb, 0, "block cache for all shards, in MiB; 0: two fifths of --memory_mb");
+DEFINE_bool(
+    page_cache_reads, true,
+    "a read that misses the block cache tries the kernel's page cache before it goes to another "
+    "thread. Give false where a filter of system calls kills for cachestat(2)");
 DEFINE_uint32(write_buffer_mb, 0,
               "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256. Less "
               "makes the start after a crash faster, and writes slower");
@@ -380,6 +384,7 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
       PlanLoops(FLAGS_io_threads, SplitList(FLAGS_loop_cpus), AllowedCpus(), GroupProcessors());
   if (!loops.ok()) return loops.status();
   ServerFlags flags;
+  flags.page_cache_reads = FLAGS_page_cache_reads;
   if (FLAGS_durability == "relaxed") {
     flags.durability = wal::Durability::kRelaxed;
   } else if (FLAGS_durability != "synced") {

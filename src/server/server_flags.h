@@ -64,6 +64,7 @@ struct ServerFlags {
   bool dry_run = false;
   wal::Durability durability = wal::Durability::kSynced;
   bool lease_reads = true;
+  bool page_cache_reads = true;
   int io_threads = 1;
   /// The processor of each event loop; empty: the kernel chooses.
   std::vector<std::size_t> loop_cpus;

@@ -287,7 +287,8 @@ class MemoryShardData : public storage::ShardData {
   }
 
   [[nodiscard]] bool Misses(ReadDepth depth) const {
-    return depth == ReadDepth::kMemory && Happens(whims_.miss_one_in);
+    const ReadDepth enough = whims_.in_page_cache ? ReadDepth::kPageCache : ReadDepth::kDisk;
+    return depth < enough && Happens(whims_.miss_one_in);
   }
 
   static Status Missed() {

@@ -20,8 +20,9 @@ namespace ringfort::sim {
 /// never.
 struct ShardStoreWhims {
   std::uint32_t flush_one_in = 0;     ///< An Apply is followed by a flush that nobody asked for.
-  std::uint32_t miss_one_in = 0;      ///< A read of depth kMemory answers kUnavailable.
+  std::uint32_t miss_one_in = 0;      ///< A read on a loop answers kUnavailable.
   std::uint32_t overload_one_in = 0;  ///< An Apply that may not wait answers kOverloaded.
+  bool in_page_cache = false;         ///< No whim: only reads of depth kMemory miss.
   ShardTime next_end = {};            ///< No whim: what ShardData::next_end says.
 };
 

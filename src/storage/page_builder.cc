@@ -40,7 +40,7 @@ bool PageBuilder::HasEnded(std::string_view value) const {
 
 bool PageBuilder::PassOver() {
   if (++page_.passed_over % kEndedAtOnce != 0) return true;
-  if (depth_ == ReadDepth::kMemory) {
+  if (depth_ != ReadDepth::kDisk) {
     given_up_ = {Code::kUnavailable, "many entries have expired (read on in the pool)"};
   } else if (query_.is_over && query_.is_over()) {
     given_up_ = {Code::kDeadlineExceeded, "nobody waits for the scan any more"};

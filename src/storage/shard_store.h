@@ -48,10 +48,13 @@ struct Mutation {
   }
 };
 
-/// How far a read may go for its bytes.
+/// How far a read may go for its bytes, from the nearest on.
 enum class ReadDepth : std::uint8_t {
   kMemory,  ///< Memtable and block cache: never waits for the disk, so a loop may do it.
-  kDisk,    ///< Anywhere; not on a loop.
+  /// Also the kernel's page cache, where the store can (decision 0057). A loop may do that, too,
+  /// but it takes several times as long.
+  kPageCache,
+  kDisk,  ///< Anywhere; not on a loop.
 };
 
 /// How a range is read. Bounds are raw keys of the map.
@@ -85,7 +88,7 @@ struct RangePage {
   std::uint64_t passed_over = 0;
 };
 
-/// Called with the outcome. A kUnavailable from a kMemory read means: ask again with kDisk.
+/// Called with the outcome. A kUnavailable from a read on a loop means: ask again with kDisk.
 template <typename T>
 using Done = std::function<void(Result<T>)>;
 
@@ -126,7 +129,7 @@ class ShardData {
   /// The value is good inside the call, which must not use these data: it may hold their lock.
   using TakeValue = std::function<void(std::string_view value)>;
   /// Shows the value where it lies. False, and no call, when the key is absent. kUnavailable: not
-  /// in memory, or an empty value, which RocksDB cannot tell from that (depth kMemory only).
+  /// in memory, or an empty value, which RocksDB cannot tell from that (never at depth kDisk).
   [[nodiscard]] virtual Result<bool> Read(std::string_view key, ReadDepth depth,
                                           const TakeValue& take) const = 0;
   /// As Read, with a copy of the value.

@@ -286,6 +286,44 @@ TEST_F(PrimaryWithLittleRoom, BoundsReadsThatWaitForARound) {
   EXPECT_EQ(next->calls, 0);
 }
 
+// [node.loop-reads]
+class PrimaryWithPageCache : public Primary, protected PointCaller {
+ protected:
+  PrimaryWithPageCache() : Primary({.whims = {.miss_one_in = 1, .in_page_cache = true}}) {
+    Lease();
+  }
+
+  void Answer(const wire::GotEntry& /*got*/) override { ++answers_; }
+  Reply TakeReply() override {
+    return [this](const proto::Response& /*response*/) { ++answers_; };
+  }
+  Request Unpack() override { return {GetRequest("a"), TakeReply()}; }
+
+  /// Of the one request that is under way.
+  bool IsAnsweredOnTheLoop() {
+    world_.RunReadyPasses();
+    const bool on_loop = answers_ == 1;
+    world_.Settle();
+    EXPECT_EQ(std::exchange(answers_, 0), 1);
+    return on_loop;
+  }
+
+  int answers_ = 0;
+};
+
+TEST_F(PrimaryWithPageCache, ReadsItOnTheLoopOnlyForAWhile) {
+  for (const int waited_ms : {9, 10}) {
+    const MonotonicTime since = world_.Now() - milliseconds(waited_ms);
+    wire::PointRequest point;
+    point.shard_key = "a";
+    world_.replica().Get(point, {.arrived = since, .began = world_.Now(), .ended = world_.Now()},
+                         this);
+    EXPECT_EQ(IsAnsweredOnTheLoop(), waited_ms < 10);
+    world_.replica().Submit({.body = GetRequest("a"), .reply = TakeReply(), .arrived = since});
+    EXPECT_EQ(IsAnsweredOnTheLoop(), waited_ms < 10);
+  }
+}
+
 class PrimaryWithColdCache : public Primary {
  protected:
   PrimaryWithColdCache() : Primary({.whims = {.miss_one_in = 1}, .options = LittleRoom(true, 3)}) {}

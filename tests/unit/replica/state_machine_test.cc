@@ -178,5 +178,18 @@ TEST(MachineThatMayNotWait, ChangesNothingWhenAConditionNeedsTheDisk) {
   ExpectRefusedThenApplied({.miss_one_in = 1});
 }
 
+// [node.loop-reads]
+TEST(MachineThatMayNotWait, ReadsThePageCacheForFewConditions) {
+  for (const int count : {32, 33}) {
+    LoneMachine shard({.miss_one_in = 1, .in_page_cache = true});
+    const std::uint64_t session = shard.Do(OpenSession()).version.value();
+    std::vector<proto::Operation> puts;
+    for (int i = 0; i < count; ++i) puts.push_back(PutIfAbsent(std::to_string(i), "1"));
+    const std::vector entries = {EntryOf(shard.next(), Write({session, 1, 1}, puts))};
+    EXPECT_EQ(shard.machine().Apply(entries, /*may_wait=*/false).status().code(),
+              count <= 32 ? Code::kOk : Code::kOverloaded);
+  }
+}
+
 }  // namespace
 }  // namespace ringfort::replica

@@ -32,7 +32,7 @@ std::uint64_t NumberOf(const std::filesystem::path& table) {
 
 class TroubledDisk final : public rocksdb::FileSystemWrapper {
  public:
-  TroubledDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  TroubledDisk() : FileSystemWrapper(Options().file_system) {}
 
   /// Syncs of the manifest do not end meanwhile. (A mutex would be in a cycle with RocksDB's.)
   std::atomic<bool> manifest_stalls{false};

@@ -233,7 +233,7 @@ TEST_F(RocksSnapshots, DamageOnTheReceiversDiskIsFoundBeforeItCounts) {
 class Noting : public rocksdb::FileSystemWrapper {
  public:
   explicit Noting(std::vector<std::string>* notes)
-      : FileSystemWrapper(rocksdb::FileSystem::Default()), notes_(notes) {}
+      : FileSystemWrapper(Options().file_system), notes_(notes) {}
   [[nodiscard]] const char* Name() const override { return "Noting"; }
   rocksdb::IOStatus LinkFile(const std::string& /*from*/, const std::string& to,
                              const rocksdb::IOOptions& /*options*/,
