@@ -78,6 +78,7 @@ class Cluster:
 
     def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags="", first_port=7101, pin=False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="ringfort-measure-"))
+        self.programs = programs
         self.flags = [*flags.split(), *os.environ.get("RINGFORT_NODE_FLAGS", "").split()]
         self.env = dict(os.environ, RINGFORT_CLUSTER_DIR=str(self.home / "cluster"), RINGFORT_BIN_DIR=str(programs),
                         RINGFORT_NODE_FLAGS=" ".join(self.flags), RINGFORT_SEEDS=f"127.0.0.1:{first_port}")
@@ -108,6 +109,9 @@ class Cluster:
 
     def Pids(self):
         return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]
+
+    def Log(self, node):
+        return (self.home / f"cluster/node-{node}.log").read_text()
 
     def KillAll(self):
         """As by a loss of power: none takes over from another."""

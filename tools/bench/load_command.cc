@@ -63,6 +63,7 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   options.seed = line.Number("seed");
   if (line.Has("max_age")) options.get.max_age = line.Duration("max_age");
   if (line.Has("ttl")) options.put.ttl = line.Lifetime("ttl");
+  options.put.keep_ttl = line.Switch("keep_ttl");
   options.put.at_least_once = line.Switch("at_least_once");
   return options;
 }

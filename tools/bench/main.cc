@@ -86,6 +86,10 @@ std::vector<Flag> LoadFlags() {
        .kind = FlagKind::kDuration,
        .help = "gets come from any replica that is at most so far behind"},
       {.name = "ttl", .kind = FlagKind::kLifetime, .help = "what is put lives for so long"},
+      {.name = "keep_ttl",
+       .kind = FlagKind::kSwitch,
+       .help =
+           "a put keeps the entry's time to live: each replica reads first, as for a condition"},
       {.name = "at_least_once",
        .kind = FlagKind::kSwitch,
        .help = "puts that have to be sent again may happen twice"},

@@ -139,6 +139,8 @@ class BenchTest(unittest.TestCase):
         with Cluster(shards=4) as cluster:
             cluster.Bench("get", *SHORT, "--phase=load", "--ttl=1h")
             self.assertIn("ttl_ms", cluster.Ctl("get", "bench/0"))
+            cluster.Bench("put", "--keys=1", *SHORT[1:], "--keep_ttl")
+            self.assertIn("ttl_ms", cluster.Ctl("get", "bench/0"))
 
     def test_a_ledger_keeps_its_account(self):
         with Cluster(shards=4) as cluster:
@@ -183,6 +185,9 @@ class BenchTest(unittest.TestCase):
 
     def test_a_run_without_a_compaction_gives_no_figure(self):
         self.assertScriptFails("did not compact", "compaction --rounds=1 --seconds=1", RINGFORT_NODE_FLAGS="--write_buffer_mb=256")
+
+    def test_nodes_without_page_cache_reads_give_no_figure_of_them(self):
+        self.assertScriptFails("as was asked for", "uncached", RINGFORT_NODE_FLAGS="--page_cache_reads=false")
 
     def test_script(self):
         words = "floods --only=handshakes --rounds=1 --seconds=1 --format=json"
