@@ -15,8 +15,11 @@ constexpr std::size_t kKeyBytesMax = 240;
 constexpr std::size_t kValueBytesMax = 4096;
 /// What the cache needs for an entry beside its bytes.
 constexpr std::size_t kOverheadBytes = 128;
-/// One of so many offers is taken: entries that are read once do not push out what is read often.
+/// Once the cache is half full, one of so many offers is taken: entries that are read once do not
+/// push out what is read often.
 constexpr std::uint32_t kOffersPerEntry = 4;
+/// To ask how full it is takes each of its locks.
+constexpr std::uint32_t kOffersPerLook = 256;
 
 /// A key of the cache, on the stack. It is longer than those of blocks, which have 16 bytes.
 /// RocksDB hashes it without a seed, so it has a part that no client knows.
@@ -55,9 +58,17 @@ bool RowCache::Find(std::string_view key, const storage::ShardData::TakeValue& t
   return true;
 }
 
+bool RowCache::Admits() {
+  const std::uint32_t offer = offers_.fetch_add(1, std::memory_order_relaxed);
+  if (offer % kOffersPerLook == 0) {
+    has_room_.store(cache_->GetUsage() < cache_->GetCapacity() / 2, std::memory_order_relaxed);
+  }
+  return has_room_.load(std::memory_order_relaxed) || offer % kOffersPerEntry == 0;
+}
+
 void RowCache::Offer(std::string_view key, std::string_view value, Moment moment) {
   if (key.size() > kKeyBytesMax || value.size() > kValueBytesMax) return;
-  if (offers_.fetch_add(1, std::memory_order_relaxed) % kOffersPerEntry != 0) return;
+  if (!Admits()) return;
   const std::lock_guard lock(mutex_);
   if (moment % 2 != 0 || moment != now()) return;  // It may be another by now.
   Insert(key, std::string(value));

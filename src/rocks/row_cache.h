@@ -30,8 +30,8 @@ class RowCache {
   /// Of the data at a moment: to be taken before they are read.
   using Moment = std::uint64_t;
   [[nodiscard]] Moment now() const { return writes_.load(std::memory_order_acquire); }
-  /// The data had `value` under the key at that moment. Keeps some of what it is given: what is
-  /// read often is given often.
+  /// The data had `value` under the key at that moment. Where room is short it keeps only some of
+  /// what it is given: what is read often is given often.
   void Offer(std::string_view key, std::string_view value, Moment moment);
 
   /// Tells of a write, from before it begins until it is seen by all who read.
@@ -56,6 +56,8 @@ class RowCache {
   };
 
  private:
+  /// Counts an offer, and says whether to take it.
+  bool Admits();
   void Insert(std::string_view key, std::string value);
 
   const std::shared_ptr<rocksdb::Cache> cache_;
@@ -68,6 +70,8 @@ class RowCache {
   /// Something was taken in, ever.
   std::atomic<bool> used_{false};
   std::atomic<std::uint32_t> offers_{0};
+  /// At the last look, the cache was less than half full.
+  std::atomic<bool> has_room_{false};
 };
 
 }  // namespace ringfort::rocks

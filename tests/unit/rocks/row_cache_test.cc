@@ -51,6 +51,21 @@ TEST_F(RowCacheTest, GivesWhatItWasOffered) {
   EXPECT_EQ(RowOf(rows_, "b"), std::nullopt);
 }
 
+TEST_F(RowCacheTest, TakesEveryRowUntilItIsHalfFull) {
+  const auto taken_of_thousand = [this](std::string_view prefix) {
+    int taken = 0;
+    for (int i = 0; i < 1000; ++i) {
+      const std::string key = std::string(prefix) + std::to_string(i);
+      rows_.Offer(key, "v", rows_.now());
+      taken += RowOf(rows_, key).has_value() ? 1 : 0;
+    }
+    return taken;
+  };
+  EXPECT_EQ(taken_of_thousand("first"), 1000);
+  for (int i = 0; i < 1000; ++i) Offer(std::to_string(i), std::string(1000, 'v'), &rows_);
+  EXPECT_EQ(taken_of_thousand("later"), 1000 / kOffers);
+}
+
 // RocksDB multiplies the last two words of such a key, each mixed with a constant. Where the first
 // is its constant, the second does not count: all rows were in one chain of one part of the cache,
 // and each get walked it.
