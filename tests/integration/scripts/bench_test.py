@@ -15,7 +15,7 @@ import unittest
 import xml.etree.ElementTree
 
 sys.path.insert(0, sys.argv.pop(1) + "/scripts")
-from measuring import floods  # noqa: E402
+from measuring import floods, syscalls  # noqa: E402
 from measuring.cluster import BIN, ROOT, Cluster, Output, Until  # noqa: E402
 
 SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
@@ -194,6 +194,16 @@ class BenchTest(unittest.TestCase):
         [row] = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["floods"]
         self.assertEqual(row["errors"], 0)
         self.assertGreater(row["ratio"], 0)
+
+    @unittest.skipUnless(syscalls.CanCount(), "needs perf and root")
+    def test_syscalls(self):
+        words = "syscalls --only=put-1 --rounds=1 --seconds=1 --format=json"
+        nodes, client = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["syscalls"]
+        # A put that is alone shares nothing. So fewer would mean that a call is not counted.
+        for column in ("sends", "receives"):
+            self.assertGreaterEqual(client[column], 100)
+            self.assertGreaterEqual(nodes[column], 300)
+        self.assertGreaterEqual(nodes["syncs"], 200)
 
     def test_paired(self):
         words = "paired --only=put-64 --rounds=1 --seconds=1 --format=json"
