@@ -24,7 +24,7 @@ constexpr Duration kWaitMax = std::chrono::hours(1);
 /// Two readings of the clocks differ by less.
 constexpr Duration kSuspendMin = std::chrono::milliseconds(10);
 /// Of PostAfterOthers (decision 0033).
-constexpr int kYields = 6;
+constexpr int kYields = 12;
 constexpr Duration kYieldMax = std::chrono::milliseconds(2);
 
 }  // namespace

@@ -175,6 +175,27 @@ void ShardLoop::RunReadyPass() {
   awake_.erase(awake_.begin(), awake_.begin() + static_cast<std::ptrdiff_t>(count));
   SendMessages();
   if (!effects_.updates.empty()) StoreSoon();
+  PostApplies();
+}
+
+// While the disk syncs [log.apply-later]. A log write that goes first calls this again.
+void ShardLoop::PostApplies() {
+  if (effects_.applies.empty() || store_posted_) return;
+  if (!std::exchange(applies_posted_, true)) services_.loop->Post([this] { ApplySlice(); });
+}
+
+void ShardLoop::ApplySlice() {
+  applies_posted_ = false;
+  MonotonicTime now = Now();
+  const MonotonicTime end = now + options_.apply_slice;
+  const MonotonicTime overdue = now - options_.apply_wait_max;
+  auto next = effects_.applies.begin();
+  do {
+    if (Slot* const slot = SlotOf(next->shard)) now = slot->replica->ApplyBatch(now);
+    ++next;
+  } while (next != effects_.applies.end() && (now < end || next->since <= overdue));
+  effects_.applies.erase(effects_.applies.begin(), next);
+  if (!pass_posted_) PostApplies();  // Else the pass does, when its messages are sent.
 }
 
 // A sync costs the same for one entry as for fifty, and where many write, more are on their way
@@ -188,6 +209,7 @@ void ShardLoop::StoreSoon() {
   services_.loop->PostAfterOthers([this] {
     store_posted_ = false;
     Store();
+    PostApplies();
   });
 }
 

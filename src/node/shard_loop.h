@@ -60,6 +60,9 @@ struct ShardLoopOptions {
   /// longer than `walk_max`.
   std::size_t slice_replicas = 32;
   Duration walk_max = std::chrono::milliseconds(150);
+  /// Followers apply for so long in a task, and longer while one has waited for `apply_wait_max`.
+  Duration apply_slice = std::chrono::microseconds(100);
+  Duration apply_wait_max = std::chrono::milliseconds(5);
 };
 
 /// What heartbeats tell is kept once for each peer, and given to a replica when it has something to
@@ -345,6 +348,8 @@ class ShardLoop final : public replica::Host {
   void TickDue(MonotonicTime when);
   void Tick(Slot* slot, MonotonicTime now);
   void PostReadyPass();
+  void PostApplies();
+  void ApplySlice();
   void StoreSoon();
   void Store();
   void SendMessages();
@@ -373,13 +378,15 @@ class ShardLoop final : public replica::Host {
   MonotonicTime handed_over_at_ = kNever;
   /// Grows with each heartbeat and each acknowledgement.
   std::uint64_t heard_ = 1;
-  /// Between passes: the updates that wait for Store, and the messages that a sync has set free.
+  /// Between passes: the updates that wait for Store, the messages that a sync has set free, and
+  /// the followers that wait to apply.
   replica::Effects effects_;
   /// How many entries the last two log writes had together, about.
   std::size_t recent_entries_ = 0;
   Batching batching_;
   bool store_posted_ = false;
   bool pass_posted_ = false;
+  bool applies_posted_ = false;
   bool stopped_ = false;
   const MonotonicTime made_at_;
   std::atomic<MonotonicTime> turned_at_;

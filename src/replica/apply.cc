@@ -19,12 +19,19 @@ constexpr Duration kPassMax = std::chrono::milliseconds(5);
 // An entry from here on is applied in the pool: its value is copied several times, and requests for
 // other shards wait for the loop.
 constexpr std::size_t kLargeEntryBytes = 64U << 10;
-// A follower applies so often, in a turn that it has anyway. A tick comes to all followers of a
-// loop at once: it is only for those that have had no turn for a while (decision 0011).
+// A follower queues a batch so often, in a turn that it has anyway. A tick comes to all followers
+// of a loop at once: it is only for those that have had no turn for a while (decision 0011).
 constexpr Duration kApplyInterval = std::chrono::milliseconds(20);
 constexpr Duration kQuietBeforeTick = kApplyInterval / 2;
 // So many committed entries do not wait for that.
 constexpr std::uint64_t kEntriesLaterMax = 64;
+
+/// Each shard has its own phase. Else followers that once applied together would do so ever after.
+MonotonicTime NextBatchAt(ShardId shard, MonotonicTime now) {
+  // Multiples of the golden ratio lie evenly apart (Knuth, TAOCP volume 3, section 6.4).
+  const Duration phase = shard.value() * (kApplyInterval * 618'034 / 1'000'000) % kApplyInterval;
+  return NextMultiple(now + phase, kApplyInterval) - phase;
+}
 
 bool IsLarge(const raft::Entry& entry) {
   return entry.data.size() >= kLargeEntryBytes;
@@ -111,11 +118,16 @@ proto::Response WriteResponse(const AppliedEntry& entry, const PendingWrite& wri
 
 }  // namespace
 
-// Nobody waits for what a follower applies, and a batch costs less than its entries one by one.
+bool Replica::IsApplyAwaited() const {
+  return raft_.role() != raft::Role::kFollower || writes_.has_proposed() || reads_.awaits_apply() ||
+         reads_.Has(ReadQueue::Wait::kAgeProof);
+}
+
+// A batch costs less than its entries one by one.
 bool Replica::MayApplyLater() const {
-  return raft_.role() == raft::Role::kFollower && !apply_due_ && !writes_.has_proposed() &&
-         !reads_.awaits_apply() && !reads_.Has(ReadQueue::Wait::kAgeProof) &&
-         raft_.applicable() - raft_.applied() < kEntriesLaterMax &&
+  if (IsApplyAwaited()) return false;
+  if (apply_queued_) return true;
+  return !apply_due_ && raft_.applicable() - raft_.applied() < kEntriesLaterMax &&
          raft_.log().cached_bytes() < kApplyBytesMax;
 }
 
@@ -128,13 +140,32 @@ void Replica::TickApply(MonotonicTime now) {
   if (CanApply() && now >= turned_at_ + kQuietBeforeTick) apply_due_ = true;
 }
 
-void Replica::ApplyCommitted(MonotonicTime turn_began) {
-  turned_at_ = turn_began;
-  if (MayApplyLater() && turn_began < applied_at_ + kApplyInterval) return;
-  apply_due_ = false;
+void Replica::ApplyOrQueue(MonotonicTime now, Effects* effects) {
+  turned_at_ = now;
+  if (IsApplyAwaited()) return ApplyCommitted();
+  if (apply_queued_ || !CanApply() || (MayApplyLater() && now < next_batch_at_)) return;
+  // This piece is likely for the pool, too. Who is behind must not pause between pieces.
+  if (behind_after_pool_) return ApplyCommitted();
+  apply_queued_ = true;
+  effects->applies.push_back({shard_, now});
+}
+
+MonotonicTime Replica::ApplyBatch(MonotonicTime now) {
+  apply_queued_ = false;
+  if (stopped_) return now;
+  const bool is_awaited = IsApplyAwaited();  // Since it was queued. Only a turn answers requests.
+  if (!is_awaited) ApplyCommitted();
+  if (is_awaited || NeedsTurn()) host_->Wake(this);
+  const MonotonicTime end = host_->Now();
+  NoteBusy(now, end);
+  return end;
+}
+
+void Replica::ApplyCommitted() {
+  apply_due_ = behind_after_pool_ = false;
   if (raft_.commit() == raft_.applied()) return;
   const MonotonicTime now = host_->Now();
-  if (CanApply()) applied_at_ = now;
+  if (CanApply()) next_batch_at_ = NextBatchAt(shard_, now);
   const MonotonicTime end = now + kPassMax;
   if (!applying_in_pool_) writes_.OnCommitted(now);
   for (int piece = 0; piece < kPiecesPerPass; ++piece) {
@@ -199,6 +230,7 @@ void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, 
           return;
         }
         OnAppliedEntries(*work->applied);
+        behind_after_pool_ = CanApply();
         InstallImport();
         host_->Wake(this);
       },
@@ -239,6 +271,7 @@ void Replica::OnAppliedEntries(const std::vector<AppliedEntry>& applied) {
     ContinueSum(generation_);
   }
   raft_.OnApplied(last);
+  age_.OnApplied(last);
 }
 
 void Replica::ContinueSum(storage::Generation summed) {

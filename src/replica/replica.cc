@@ -260,7 +260,7 @@ MonotonicTime Replica::ReadyPass(MonotonicTime now, Effects* effects) {
   do {
     PublishFollows();
     while (raft_.HasReady()) CarryOut(raft_.TakeReady(now), now, effects);
-    ApplyCommitted(now);
+    ApplyOrQueue(now, effects);
     PublishRole(now);
     PublishFollows();
   } while (raft_.HasReady());

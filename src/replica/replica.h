@@ -62,6 +62,12 @@ struct Effects {
     std::uint64_t persist_id;
   };
   std::vector<Stored> stored;
+  /// Followers that wait for a call of ApplyBatch, the oldest first [log.apply-later].
+  struct QueuedApply {
+    ShardId shard;
+    MonotonicTime since;
+  };
+  std::vector<QueuedApply> applies;
 };
 
 struct ReplicaOptions {
@@ -186,6 +192,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// read after the last request had arrived: leases are judged by it. Returns when it ended, so
   /// that one reading of the clock serves two turns.
   MonotonicTime ReadyPass(MonotonicTime now, Effects* effects);
+  /// Applies what no request waits for (Effects::applies). Returns when it ended.
+  MonotonicTime ApplyBatch(MonotonicTime now);
 
   /// Answers everything that waits, and all that comes later, with kNotPrimary: the node stops,
   /// another takes over.
@@ -356,10 +364,12 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // apply.cc: the state machine.
   void TickApply(MonotonicTime now);
-  void ApplyCommitted(MonotonicTime turn_began);
+  void ApplyOrQueue(MonotonicTime now, Effects* effects);
+  void ApplyCommitted();
   [[nodiscard]] bool CanApply() const {
     return raft_.applicable() > raft_.applied() && !applying_in_pool_ && !apply_blocked_;
   }
+  [[nodiscard]] bool IsApplyAwaited() const;
   [[nodiscard]] bool MayApplyLater() const;
   /// No entries: they are read from the log.
   void ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, LogIndex last);
@@ -479,10 +489,15 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// What the snapshot that was offered last takes, and whether there was no room for it.
   std::uint64_t repair_bytes_ = 0;
   bool no_room_for_repair_ = false;
-  MonotonicTime applied_at_ = kNever;
+  /// From when a follower's turn queues the next batch.
+  MonotonicTime next_batch_at_ = kNever;
   MonotonicTime turned_at_ = kNever;
   /// A tick has found entries that no turn is about to apply.
   bool apply_due_ = false;
+  /// The host will call ApplyBatch.
+  bool apply_queued_ = false;
+  /// The pool has applied the last piece, and more was waiting by then.
+  bool behind_after_pool_ = false;
   bool stopped_ = false;
   MonotonicTime requests_expired_at_ = kNever;
 };

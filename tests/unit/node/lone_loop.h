@@ -25,8 +25,8 @@ class LoneLoop {
   /// Not the node's number, so that mistaking them shows.
   static ReplicaId MemberOn(std::uint32_t node) { return ReplicaId(node + 10); }
 
-  explicit LoneLoop(std::uint32_t voters = 3) : voters_(voters) {
-    MakeShardLoop();
+  explicit LoneLoop(std::uint32_t voters = 3, ShardLoopOptions options = {}) : voters_(voters) {
+    MakeShardLoop(options);
     Add(kShard);
     shards_->Start();
   }
@@ -149,7 +149,7 @@ class LoneLoop {
   [[nodiscard]] int questions() const { return questions_; }
 
  private:
-  void MakeShardLoop() {
+  void MakeShardLoop(ShardLoopOptions options) {
     ShardLoop::Services services;
     services.self = NodeId(1);
     services.loop = &loop_;
@@ -169,7 +169,7 @@ class LoneLoop {
     services.room_of = [](NodeId) { return storage::DiskRoom::kEnough; };
     services.feature_level = [] { return FeatureLevel(); };
     services.on_fatal = [](const Status& status) { RF_CHECK(false) << status.message(); };
-    shards_ = std::make_unique<ShardLoop>(ShardLoopOptions(), services);
+    shards_ = std::make_unique<ShardLoop>(options, services);
   }
 
   const std::uint32_t voters_;

@@ -132,6 +132,16 @@ TEST_F(BoundedReads, ALateAnswerServesLaterReadsWithItsOwnAge) {
   EXPECT_EQ(Read(130)->calls, 0);
 }
 
+// No turn follows a batch that nobody waits for.
+TEST_F(BoundedReads, ALateAnswerCountsOnceABatchHasAppliedItsIndex) {
+  Read(1000);
+  follower_.Pass(milliseconds(70));
+  Reply(Question().value(), 2);
+  Append(2);
+  follower_.Pass(milliseconds(20));
+  EXPECT_EQ(Read(1000)->response.got().entries_size(), 1);
+}
+
 TEST(APrimary, SaysHowFarToReadOnlyUnderALease) {
   LoneReplica primary;
   primary.Lead();

@@ -104,6 +104,7 @@ void LoneReplica::RunReadyPasses() {
     Effects effects;
     replica_->ReadyPass(now_, &effects);
     std::move(effects.messages.begin(), effects.messages.end(), std::back_inserter(sent_));
+    if (!effects.applies.empty()) replica_->ApplyBatch(now_);
     if (effects.updates.empty()) continue;
     log_.Append(std::move(effects.updates), [this, stored = effects.stored](const Status& status) {
       RF_CHECK(status.ok());

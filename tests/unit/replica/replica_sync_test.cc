@@ -88,7 +88,7 @@ TEST_F(Follower, WhoIsWrittenAllTheTimeAppliesBatchesInItsOwnTurns) {
     follower_.Settle();
     if (applied() != before) ++batches;
   }
-  EXPECT_EQ(batches, 15U);
+  EXPECT_EQ(batches, 16U) << "the first at once, and then one in each 20 ms";
   follower_.Hear(1, Term(1), Append(100, {}, 100));
   follower_.Pass(milliseconds(20));
   EXPECT_EQ(applied(), LogIndex(100)) << "the last ones are left to a tick";
