@@ -159,6 +159,18 @@ TEST_F(CheckersTest, ACommitByCountingAnOlderTerm) {
   EXPECT_THAT(said_, ElementsAre(HasSubstr("which is of term 1")));
 }
 
+// The new primary's disk is slower than both of its followers'.
+TEST_F(CheckersTest, AnOlderTermIsCommittedOnlyWithAMajorityForTheNewOne) {
+  elections_.OnLeads(kB, kShard, Term(1));
+  for (const NodeId node : {kA, kB, kC}) Store(node, {EntryOf(1, 1), EntryOf(2, 1)});
+  elections_.OnLeads(kA, kShard, Term(2));
+  Store(kB, {EntryOf(3, 2)});
+  commits_.OnAnnounced(kA, kShard, Term(2), LogIndex(1));
+  Store(kC, {EntryOf(3, 2)});
+  commits_.OnAnnounced(kA, kShard, Term(2), LogIndex(2));
+  EXPECT_THAT(said_, ElementsAre(HasSubstr("that index 1 ")));
+}
+
 TEST_F(CheckersTest, APrimaryThatLacksWhatWasCommitted) {
   elections_.OnLeads(kA, kShard, Term(1));
   Store(kA, {EntryOf(1, 1)});

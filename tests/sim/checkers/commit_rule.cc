@@ -78,6 +78,15 @@ bool CommitRule::MajorityHas(NodeId primary, ShardId shard, LogIndex index,
   return false;
 }
 
+bool CommitRule::MajorityHasLater(NodeId primary, ShardId shard, Term term, LogIndex index) const {
+  const auto& synced = shards_.at(shard).synced;
+  return std::any_of(synced.upper_bound(index), synced.end(), [&](const auto& later) {
+    return std::ranges::any_of(later.second, [&](const Copies& copies) {
+      return copies.term == term && MajorityHas(primary, shard, later.first, copies.holders);
+    });
+  });
+}
+
 void CommitRule::OnAnnounced(NodeId primary, ShardId id, Term term, LogIndex commit) {
   Shard& shard = shards_[id];
   if (commit == LogIndex()) return;
@@ -119,7 +128,10 @@ void CommitRule::OnAnnounced(NodeId primary, ShardId id, Term term, LogIndex com
   }
   // It may know of its own earlier term's commit what it told nobody.
   const bool own_count = held->counted && elections_->PrimaryOf(id, held->term) == primary;
-  if (held->term != term && !own_count) {
+  // And it tells no more than it has synced itself [lease.read-applied]: that may end before the
+  // entry of its term that its followers have committed.
+  if (held->term != term && !own_count &&
+      !(own == held->term && MajorityHasLater(primary, id, term, commit))) {
     complain_(kCommitRule, what + ", which is of " + Text(held->term));
   }
   shard.known = commit;

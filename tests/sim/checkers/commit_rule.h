@@ -59,6 +59,9 @@ class CommitRule {
   };
   [[nodiscard]] bool MajorityHas(NodeId primary, ShardId shard, LogIndex index,
                                  const std::set<ReplicaId>& holders) const;
+  /// Whether a majority has synced an entry of that term behind `index`.
+  [[nodiscard]] bool MajorityHasLater(NodeId primary, ShardId shard, Term term,
+                                      LogIndex index) const;
 
   const Complain complain_;
   const LogOf log_of_;
