@@ -3,8 +3,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
+#include <string>
 #include <vector>
 
+#include "features/features.h"
 #include "tests/unit/node/lone_loop.h"
 
 namespace ringfort::node {
@@ -25,13 +28,13 @@ class ManyFollowers : public testing::Test {
   }
 
   /// Runs no task.
-  void Deliver(ShardId shard, int entries, LogIndex commit) {
+  void Deliver(ShardId shard, int entries, LogIndex commit, const SharedBytes& data = {}) {
     raft::AppendRequest append;
     append.previous_index = world_.shards().Find(shard)->raft().log().last_index();
     append.previous_term = append.previous_index == LogIndex() ? Term() : Term(3);
     append.commit = commit;
     for (int i = 1; i <= entries; ++i) {
-      append.entries.push_back({Term(3), append.previous_index + i, raft::EntryKind::kNoop, {}});
+      append.entries.push_back({Term(3), append.previous_index + i, raft::EntryKind::kNoop, data});
     }
     append.primary_last = append.previous_index + entries;
     const raft::Message message{LoneLoop::MemberOn(2), LoneLoop::MemberOn(1), Term(3), append};
@@ -88,6 +91,45 @@ TEST_F(ManyFollowers, OneThatIsRemovedMeanwhileAppliesNothing) {
   world_.loop().RunTasks();
   EXPECT_EQ(removed->raft().applied(), LogIndex());
   EXPECT_EQ(Applied(), 9);
+}
+
+TEST_F(ManyFollowers, OneThatIsBehindAfterThePoolDoesNotQueueAgain) {
+  const ShardId shard = shards_.front();
+  const raft::Raft& raft = world_.shards().Find(shard)->raft();
+  Deliver(shard, 3, LogIndex(), SharedBytes(std::string(200 << 10, 'x')));  // One for each piece.
+  world_.loop().RunTasks();
+  Deliver(shard, 0, raft.log().last_index());
+  while (raft.applied() == LogIndex()) ASSERT_TRUE(world_.loop().RunTask());
+  const LogIndex first_piece = raft.applied();
+  world_.loop().others_run = true;  // So the queue waits for the next log write.
+  Deliver(shards_.back(), 1, LogIndex());
+  world_.loop().RunTasks();
+  EXPECT_GT(raft.applied(), first_piece);
+}
+
+TEST_F(ManyFollowers, OneThatIsAskedMeanwhileAnswersWithWhatItHadQueued) {
+  world_.level = features::kBoundedReads;
+  Commit();
+  replica::Replica* const follower = world_.shards().Find(shards_.front());
+  proto::Request get;
+  get.mutable_get()->add_keys()->set_shard_key("a");
+  get.mutable_get()->set_consistency(proto::Get::BOUNDED);
+  get.mutable_get()->set_max_age_ms(100);
+  std::optional<LogIndex> answered_at;
+  follower->Submit({get, [&](const proto::Response& response) {
+                      if (response.has_got()) answered_at = follower->raft().applied();
+                    }});
+  const proto::ReadIndexRequest asked = world_.transport()
+                                            .Take(proto::PeerMessage::kReadIndexRequest)
+                                            .at(0)
+                                            .message.read_index_request();
+  proto::ReadIndexReply reply;
+  reply.set_term(asked.term());
+  reply.set_number(asked.number());
+  reply.set_index(kFirstEntries);
+  follower->OnReadIndexReply(NodeId(2), reply);
+  world_.loop().RunTasks();
+  EXPECT_EQ(answered_at, LogIndex(kFirstEntries));
 }
 
 TEST_F(ManyFollowers, ThatHaveAppliedTogetherDriftApart) {

@@ -148,6 +148,9 @@ class LoneLoop {
   /// Questions to all nodes.
   [[nodiscard]] int questions() const { return questions_; }
 
+  /// What the cluster has agreed on.
+  FeatureLevel level;
+
  private:
   void MakeShardLoop(ShardLoopOptions options) {
     ShardLoop::Services services;
@@ -167,7 +170,7 @@ class LoneLoop {
     services.take_snapshot_bytes = [](std::size_t) { return Duration(0); };
     services.send_to_all = [this](const proto::PeerMessage&) { ++questions_; };
     services.room_of = [](NodeId) { return storage::DiskRoom::kEnough; };
-    services.feature_level = [] { return FeatureLevel(); };
+    services.feature_level = [this] { return level; };
     services.on_fatal = [](const Status& status) { RF_CHECK(false) << status.message(); };
     shards_ = std::make_unique<ShardLoop>(options, services);
   }
