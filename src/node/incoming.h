@@ -27,21 +27,21 @@ struct Incoming {
   std::shared_ptr<replica::RequestTrace> trace = nullptr;
 };
 
-/// Point requests of one connection that came together (decision 0039). Each is answered, gives its
-/// reply or is unpacked, once. Thread-safe.
+/// Point requests of one connection that came together (decision 0039). Each is answered once,
+/// in one of the ways below. Thread-safe.
 class IncomingPoints {
  public:
   virtual ~IncomingPoints() = default;
   [[nodiscard]] virtual const wire::PointRequests& points() const = 0;
   /// As in Incoming.
   [[nodiscard]] virtual const auth::Identity* who() const { return nullptr; }
-  [[nodiscard]] virtual bool has_left() const { return false; }
-  /// Whether env::Requester::WaitToRead is above 0.
-  [[nodiscard]] virtual bool must_wait(MonotonicTime /*now*/) const { return false; }
+  [[nodiscard]] virtual std::shared_ptr<const env::Requester> requester() const { return nullptr; }
 
   /// Of a get. The value is good inside the call.
   virtual void Answer(std::size_t i, const wire::GotEntry& got) = 0;
-  /// Of a put: as Incoming::reply. It may outlive this.
+  /// The same later. It may outlive this.
+  [[nodiscard]] virtual wire::TakeEntry TakeAnswer(std::size_t i) = 0;
+  /// As Incoming::reply. It may outlive this.
   [[nodiscard]] virtual replica::Reply TakeReply(std::size_t i) = 0;
   /// As a request like any other.
   [[nodiscard]] virtual Incoming Unpack(std::size_t i) = 0;

@@ -56,6 +56,14 @@ class OneOfBatch final : public replica::PointCaller {
   OneOfBatch(IncomingPoints* batch, std::size_t place, MonotonicTime arrived)
       : batch_(batch), place_(place), arrived_(arrived) {}
   void Answer(const wire::GotEntry& got) override { batch_->Answer(place_, got); }
+  replica::PendingGet TakeGet() override {
+    return {{.body = {},
+             .reply = TakeReply(),
+             .deadline = DeadlineOf(batch_->points()[place_].timeout_ms, arrived_),
+             .requester = batch_->requester(),
+             .arrived = arrived_},
+            batch_->TakeAnswer(place_)};
+  }
   replica::Reply TakeReply() override { return batch_->TakeReply(place_); }
   replica::Request Unpack() override { return ForShard(batch_->Unpack(place_), arrived_); }
 
@@ -187,13 +195,16 @@ void Node::SubmitPoints(ShardLoop* loop, IncomingPoints* batch,
                         const std::vector<std::size_t>& places, MonotonicTime arrived) {
   const MonotonicTime taken_at = loop->Now();
   MonotonicTime now = taken_at;
+  const std::shared_ptr<const env::Requester> requester = batch->requester();
   for (const std::size_t place : places) {
     const wire::PointRequest point = batch->points()[place];
     const MonotonicTime deadline = DeadlineOf(point.timeout_ms, arrived);
     OneOfBatch caller(batch, place, arrived);
     replica::Replica* const replica = loop->Find(point.shard);
-    if (replica == nullptr || taken_at >= deadline || batch->has_left() ||
-        (!point.put && batch->must_wait(now))) {
+    const bool is_refused =
+        requester != nullptr &&
+        (requester->has_left() || (!point.put && requester->WaitToRead(now) > Duration(0)));
+    if (replica == nullptr || taken_at >= deadline || is_refused) {
       Submit(loop, caller.Unpack(), taken_at);
       now = loop->Now();
       continue;

@@ -57,11 +57,6 @@ void LoadMeter::CountAnswer(const proto::Response& answer) {
   }
 }
 
-std::size_t LoadMeter::CountAnswer(const wire::GotEntry& got) {
-  totals_[kBytesOut] += got.value.size();
-  return got.value.size();
-}
-
 void LoadMeter::Spend(Figure figure, Duration time, MonotonicTime now) {
   totals_[figure] += static_cast<std::uint64_t>(time.count());
   seen_at_ = std::max(seen_at_, now);

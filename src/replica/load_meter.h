@@ -36,8 +36,8 @@ class LoadMeter {
   void CountWrite(const wire::Write& write);
   /// The answer to a read.
   void CountAnswer(const proto::Response& answer);
-  /// The same. Returns its size in bytes.
-  std::size_t CountAnswer(const wire::GotEntry& got);
+  /// The same for a point get.
+  void CountAnswer(std::size_t value_bytes) { totals_[kBytesOut] += value_bytes; }
 
   /// The replica had the loop, or a thread of the pool, for so long, until `now`. Elapsed time, not
   /// time of a processor.

@@ -20,10 +20,6 @@ constexpr int kKeysBetweenLooks = 16;
 // Of a key, in a message about it.
 constexpr std::size_t kKeyBytesShown = 64;
 
-Status TooLate() {
-  return {Code::kDeadlineExceeded, "nobody waits for the answer any more"};
-}
-
 /// Whether the entry is there; notes in `time` where the clock alone says that it is not.
 bool IsThere(const storage::Value& value, ReadTime* time) {
   if (storage::HasExpired(value.expires_at, time->applied)) return false;
@@ -46,7 +42,7 @@ Status AnswerGet(const storage::ShardData& data, const proto::Get& get, storage:
                  std::size_t* work_bytes) {
   got->mutable_entries()->Reserve(get.keys_size());
   std::size_t bytes = 0;
-  const TakeEntry add = [&bytes, got, work_bytes](const wire::GotEntry& entry) {
+  const wire::TakeEntry add = [&bytes, got, work_bytes](const wire::GotEntry& entry) {
     *work_bytes += entry.value.size();
     bytes += wire::PayloadBytes(entry);
     if (bytes <= limits::kFrameMax) wire::FillEntry(entry, got->add_entries());
@@ -133,6 +129,10 @@ Status AnswerScan(const storage::ShardData& data, const proto::Scan& scan, stora
 
 }  // namespace
 
+Status TooLate() {
+  return {Code::kDeadlineExceeded, "nobody waits for the answer any more"};
+}
+
 Result<storage::Value> DecodeValueOf(std::string_view raw_key, std::string_view raw_value) {
   Result<storage::Value> value = storage::DecodeValue(raw_value);
   if (value.ok()) return value;
@@ -147,7 +147,7 @@ Result<storage::Value> DecodeValueOf(std::string_view raw_key, std::string_view 
 }
 
 Status ReadEntry(const storage::ShardData& data, std::string_view raw_key, storage::ReadDepth depth,
-                 ReadTime* time, const TakeEntry& take) {
+                 ReadTime* time, const wire::TakeEntry& take) {
   Status decoded;
   const auto decode = [&](std::string_view raw_value) {
     const Result<storage::Value> value = DecodeValueOf(raw_key, raw_value);

@@ -25,6 +25,9 @@ struct ReadTime {
   bool is_behind = false;
 };
 
+/// Of a read that is given up.
+Status TooLate();
+
 /// Fills `response` with the answer to a Get or Scan request. kUnavailable: something is not in
 /// memory, or too much for a loop, and `depth` forbids the disk; ask again with kDisk. kTooLarge:
 /// the values of a Get would not fit into a frame; no more than that is ever gathered.
@@ -36,11 +39,10 @@ Status AnswerRead(const storage::ShardData& data, const proto::Request& request,
                   const std::function<bool()>& is_over = nullptr,
                   std::size_t* work_bytes = nullptr);
 
-using TakeEntry = std::function<void(const wire::GotEntry&)>;
 /// One key of a get. Ok: `take` was called once, while the value lay where it is stored, and after
 /// `time` was told of it. Errors as of ShardData::Read and DecodeValueOf. Thread-safe.
 Status ReadEntry(const storage::ShardData& data, std::string_view raw_key, storage::ReadDepth depth,
-                 ReadTime* time, const TakeEntry& take);
+                 ReadTime* time, const wire::TakeEntry& take);
 
 /// As storage::DecodeValue; an error names the key.
 Result<storage::Value> DecodeValueOf(std::string_view raw_key, std::string_view raw_value);

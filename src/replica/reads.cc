@@ -58,6 +58,51 @@ void ChargeUnshown(const Request& read, std::size_t work_bytes, const proto::Res
 
 }  // namespace
 
+/// A read on its way through the pool. A point get that succeeds is answered there, so that its
+/// value is copied only once (decision 0039).
+struct Replica::PoolRead {
+  explicit PoolRead(Request read) : request(std::move(read)) {}
+  PoolRead(const wire::PointRequest& get, PendingGet pending)
+      : request(std::move(pending.request)), point(get), answer(std::move(pending.answer)) {}
+
+  void Run(const storage::ShardData& data, const Host& host) {
+    const MonotonicTime now = host.Now();
+    status = request.IsOver(now) ? TooLate() : CheckAllowance(request, now);
+    if (!status.ok()) return;
+    status = Read(data, host);
+    // Damage is believed of a read from disk that fails twice [member.damage-believed].
+    if (status.code() == Code::kCorruption) status = Read(data, host);
+    if (status.code() == Code::kDeadlineExceeded) work_bytes += BytesOfTime(host.Now() - now);
+  }
+
+  Status Read(const storage::ShardData& data, const Host& host) {
+    constexpr auto kDisk = storage::ReadDepth::kDisk;
+    if (!point) {
+      const auto is_over = [&] { return request.IsOver(host.Now()); };
+      return AnswerRead(data, request.body, kDisk, &time, &response, is_over, &work_bytes);
+    }
+    const std::string key = storage::EncodeDataKey(point->shard_key, point->sort_key);
+    return ReadEntry(data, key, kDisk, &time, [this, &host](const wire::GotEntry& got) {
+      if (time.is_behind) return;
+      work_bytes = got.value.size();
+      answered_at = host.Now();
+      answer(got);
+    });
+  }
+
+  Request request;
+  const std::optional<wire::OwnedPointRequest> point;
+  const wire::TakeEntry answer;
+  MonotonicTime began;
+  ReadTime time;
+  storage::Generation generation;
+
+  Status status;
+  std::optional<MonotonicTime> answered_at;
+  proto::Response response;
+  std::size_t work_bytes = 0;
+};
+
 void Replica::SubmitRead(Request read) {
   if (!HasRoomForRead()) {
     return read.reply(OverloadedResponse("too many reads wait for this shard (slow down)"));
@@ -109,13 +154,17 @@ void Replica::Get(const wire::PointRequest& get, const ReadTimes& times, PointCa
   ReadTime time = TimeAt(now);
   const auto answer = [&](const wire::GotEntry& got) {
     if (time.is_behind) return;
-    answered_bytes_ += load_.CountAnswer(got);
+    answered_bytes_ += got.value.size();
+    load_.CountAnswer(got.value.size());
     caller->Answer(got);
   };
   const Status status =
       ReadEntry(*data_, storage::EncodeDataKey(get.shard_key, get.sort_key),
                 DepthOnLoop(times.arrived, times.ended), &time, std::cref(answer));
   if (answered_bytes_ > kAtOnceBytesMax) host_->Wake(this);  // A turn begins the count anew.
+  if (status.code() == Code::kUnavailable) {
+    return AnswerInPool(std::make_shared<PoolRead>(get, caller->TakeGet()));
+  }
   if (!status.ok() || time.is_behind) return OnUnanswered(caller->Unpack(), status);
   if (auto* const listener = host_->times_listener()) {
     // Without its own lookup, which saves a reading of the clock.
@@ -282,51 +331,39 @@ void Replica::OnUnanswered(Request read, const Status& status) {
 }
 
 void Replica::AnswerInPool(Request request) {
+  AnswerInPool(std::make_shared<PoolRead>(std::move(request)));
+}
+
+void Replica::AnswerInPool(const std::shared_ptr<PoolRead>& read) {
   ++reads_in_pool_;
-  struct Slow {
-    Request request;
-    ReadTime time;
-    proto::Response response;
-    Status status;
-    MonotonicTime began;
-    std::size_t work_bytes = 0;
-  };
-  auto slow = std::make_shared<Slow>();
-  slow->began = host_->Now();
-  slow->time = TimeOf(request, slow->began);
-  slow->request = std::move(request);
-  InPool(
-      [data = data_, slow, host = host_] {
-        const MonotonicTime began = host->Now();
-        slow->status = CheckAllowance(slow->request, began);
-        if (!slow->status.ok()) return;
-        const auto is_over = [slow, host] { return slow->request.IsOver(host->Now()); };
-        // Damage is believed of a read from disk that fails twice [member.damage-believed].
-        for (int reads = 0; reads == 0 || (reads == 1 && slow->status.code() == Code::kCorruption);
-             ++reads) {
-          slow->status = AnswerRead(*data, slow->request.body, storage::ReadDepth::kDisk,
-                                    &slow->time, &slow->response, is_over, &slow->work_bytes);
-        }
-        if (slow->status.code() == Code::kDeadlineExceeded) {
-          slow->work_bytes += BytesOfTime(host->Now() - began);
-        }
-      },
-      [this, self = shared_from_this(), slow, read_from = generation_] {
-        --reads_in_pool_;
-        if (slow->status.ok() && slow->time.is_behind) return AwaitTime(std::move(slow->request));
-        // Of data that were repaired meanwhile it is news no more.
-        const bool current = read_from == generation_;
-        if (!slow->status.ok()) {
-          slow->response = current || slow->status.code() != Code::kCorruption
-                               ? UnreadResponse(slow->status)
-                               : NotPrimary(Effect::kNotApplied);
-        }
-        ChargeUnshown(slow->request, slow->work_bytes, slow->response, host_->Now());
-        load_.CountAnswer(slow->response);
-        NoteEnd(slow->request, {.began = slow->began, .ended = host_->Now(), .from_disk = true});
-        slow->request.reply(std::move(slow->response));
-      },
-      Pool::kRequests, slow->request.requester.get());
+  read->began = host_->Now();
+  read->time = TimeOf(read->request, read->began);
+  read->generation = generation_;
+  InPool([data = data_, read, host = host_] { read->Run(*data, *host); },
+         [self = shared_from_this(), read] { self->OnReadInPool(read.get()); }, Pool::kRequests,
+         read->request.requester.get());
+}
+
+void Replica::OnReadInPool(PoolRead* read) {
+  --reads_in_pool_;
+  Request& request = read->request;
+  if (read->status.ok() && read->time.is_behind) {
+    if (read->point) request.body = wire::RequestOf(*read->point);
+    return AwaitTime(std::move(request));
+  }
+  const MonotonicTime now = host_->Now();
+  NoteEnd(request,
+          {.began = read->began, .ended = read->answered_at.value_or(now), .from_disk = true});
+  if (read->answered_at) return load_.CountAnswer(read->work_bytes);
+  if (!read->status.ok()) {
+    // Of data that were repaired meanwhile it is news no more.
+    const bool is_repaired =
+        read->generation != generation_ && read->status.code() == Code::kCorruption;
+    read->response = is_repaired ? NotPrimary(Effect::kNotApplied) : UnreadResponse(read->status);
+  }
+  ChargeUnshown(request, read->work_bytes, read->response, now);
+  load_.CountAnswer(read->response);
+  request.reply(std::move(read->response));
 }
 
 proto::Response Replica::UnreadResponse(const Status& status) {

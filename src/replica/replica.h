@@ -97,7 +97,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Takes a get that has nothing to wait for, and needs no turn; false: it is for Submit. `now`
   /// was read after it had arrived: the lease is judged by it.
   bool TryGet(Request* get, MonotonicTime now);
-  /// Answers a get that is within the limits from memory, under the lease; else takes it as a
+  /// Answers a get that is within the limits under the lease; else takes it as a
   /// request. `times.began` is as `now` above, `times.ended` is now. Who has the loop accounts for
   /// it by NoteBusy.
   void Get(const wire::PointRequest& get, const ReadTimes& times, PointCaller* caller);
@@ -320,7 +320,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void StartReads(MonotonicTime now);
   void FinishReads(MonotonicTime now);
   void AnswerNow(Request request, MonotonicTime now);
+  struct PoolRead;
   void AnswerInPool(Request request);
+  void AnswerInPool(const std::shared_ptr<PoolRead>& read);
+  void OnReadInPool(PoolRead* read);
   [[nodiscard]] ReadTime TimeAt(MonotonicTime now);
   [[nodiscard]] ShardTime ReadClock(MonotonicTime now);
   [[nodiscard]] ReadTime TimeOf(const Request& read, MonotonicTime now);

@@ -58,12 +58,22 @@ struct Request {
   }
 };
 
-/// Who has sent a point request. Exactly one of the three is called.
+/// A point get that waits for the disk. One of its two ways to answer is taken.
+struct PendingGet {
+  /// Without a body. Its reply is for errors.
+  Request request;
+  /// As PointCaller::Answer; on any thread.
+  wire::TakeEntry answer;
+};
+
+/// Who has sent a point request. Exactly one of the four is called.
 class PointCaller {
  public:
   virtual ~PointCaller() = default;
   /// Of a get. The value is good inside the call, which must not use the replica.
   virtual void Answer(const wire::GotEntry& got) = 0;
+  /// Of a get that needs the disk.
+  [[nodiscard]] virtual PendingGet TakeGet() = 0;
   /// Of a put that is proposed: as Request::reply.
   [[nodiscard]] virtual Reply TakeReply() = 0;
   /// It cannot be served at once, and becomes a request like any other.

@@ -15,20 +15,27 @@ class Server::Points final : public node::IncomingPoints {
 
   [[nodiscard]] const wire::PointRequests& points() const override { return batch_.points; }
   [[nodiscard]] const auth::Identity* who() const override { return batch_.who.get(); }
-  [[nodiscard]] bool has_left() const override { return batch_.requester->has_left(); }
-  [[nodiscard]] bool must_wait(MonotonicTime now) const override {
-    return batch_.requester->WaitToRead(now) > Duration(0);
+  [[nodiscard]] std::shared_ptr<const env::Requester> requester() const override {
+    return batch_.requester;
   }
   void Answer(std::size_t i, const wire::GotEntry& got) override {
     batch_.responder->Send(batch_.points.IdOf(i), got);
-    server_->meter_.Count(RequestMeter::Kind::kGet, net::MonotonicNow() - begin_,
-                          proto::Response::default_instance());
+    CountGet(server_, begin_);
+  }
+  wire::TakeEntry TakeAnswer(std::size_t i) override {
+    return [server = server_, responder = batch_.responder, id = batch_.points.IdOf(i),
+            begin = begin_](const wire::GotEntry& got) {
+      responder->Send(id, got);
+      CountGet(server, begin);
+    };
   }
   replica::Reply TakeReply(std::size_t i) override {
-    return [server = server_, responder = batch_.responder, id = batch_.points.IdOf(i),
+    const auto kind =
+        batch_.points.IsPut(i) ? RequestMeter::Kind::kWrite : RequestMeter::Kind::kGet;
+    return [server = server_, responder = batch_.responder, id = batch_.points.IdOf(i), kind,
             begin = begin_](const proto::Response& response) {
       responder->Send(id, response);
-      server->meter_.Count(RequestMeter::Kind::kWrite, net::MonotonicNow() - begin, response);
+      server->meter_.Count(kind, net::MonotonicNow() - begin, response);
     };
   }
   node::Incoming Unpack(std::size_t i) override {
@@ -40,6 +47,11 @@ class Server::Points final : public node::IncomingPoints {
   }
 
  private:
+  static void CountGet(Server* server, MonotonicTime begin) {
+    server->meter_.Count(RequestMeter::Kind::kGet, net::MonotonicNow() - begin,
+                         proto::Response::default_instance());
+  }
+
   Server* const server_;
   const net::IncomingPointRequests batch_;
   const MonotonicTime begin_ = net::MonotonicNow();

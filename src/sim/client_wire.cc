@@ -25,10 +25,11 @@ class OnePoint final : public node::IncomingPoints {
   }
   [[nodiscard]] const wire::PointRequests& points() const override { return points_; }
   [[nodiscard]] const auth::Identity* who() const override { return incoming_.who.get(); }
-  void Answer(std::size_t /*i*/, const wire::GotEntry& got) override {
-    incoming_.reply(wire::ResponseOf(got));
+  void Answer(std::size_t i, const wire::GotEntry& got) override { TakeAnswer(i)(got); }
+  wire::TakeEntry TakeAnswer(std::size_t /*i*/) override {
+    return [reply = incoming_.reply](const wire::GotEntry& got) { reply(wire::ResponseOf(got)); };
   }
-  replica::Reply TakeReply(std::size_t /*i*/) override { return std::move(incoming_.reply); }
+  replica::Reply TakeReply(std::size_t /*i*/) override { return incoming_.reply; }
   node::Incoming Unpack(std::size_t /*i*/) override { return std::move(incoming_); }
 
  private:

@@ -5,6 +5,7 @@
 #include <boost/container/small_vector.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -56,6 +57,8 @@ struct GotEntry {
   std::string_view value;
   std::uint64_t ttl_ms = 0;
 };
+/// The value is good inside the call.
+using TakeEntry = std::function<void(const GotEntry&)>;
 
 void FillEntry(const GotEntry& got, proto::Entry* entry);
 /// The answer to a get.
@@ -92,6 +95,7 @@ class PointRequests {
   [[nodiscard]] bool empty() const { return kept_.empty(); }
   [[nodiscard]] bool has_put() const { return has_put_; }
   [[nodiscard]] std::uint64_t IdOf(std::size_t i) const { return kept_[i].id; }
+  [[nodiscard]] bool IsPut(std::size_t i) const { return kept_[i].point.put.has_value(); }
   /// Good until this changes, or is moved.
   [[nodiscard]] PointRequest operator[](std::size_t i) const;
 

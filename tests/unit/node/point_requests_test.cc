@@ -22,6 +22,7 @@ class ThreePuts final : public IncomingPoints {
   }
   [[nodiscard]] const wire::PointRequests& points() const override { return points_; }
   void Answer(std::size_t /*i*/, const wire::GotEntry& /*got*/) override { FAIL(); }
+  wire::TakeEntry TakeAnswer(std::size_t /*i*/) override { return nullptr; }
   replica::Reply TakeReply(std::size_t i) override {
     return [this, i](const proto::Response& response) {
       EXPECT_EQ(static_cast<Code>(response.error().code()), Code::kNotPrimary);

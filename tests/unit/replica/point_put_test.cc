@@ -10,33 +10,10 @@
 #include "features/features.h"
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/lone_replica.h"
+#include "tests/unit/replica/some_point_caller.h"
 
 namespace ringfort::replica {
 namespace {
-
-class PutCaller final : public PointCaller {
- public:
-  PutCaller(const proto::Request& request, MonotonicTime deadline)
-      : request_(request), deadline_(deadline) {}
-  void Answer(const wire::GotEntry& /*got*/) override { FAIL() << "that is for gets"; }
-  Reply TakeReply() override {
-    return [answer = answer](proto::Response response) {
-      ++answer->calls;
-      answer->response = std::move(response);
-    };
-  }
-  Request Unpack() override {
-    was_unpacked = true;
-    return {request_, TakeReply(), deadline_};
-  }
-
-  const std::shared_ptr<replica::Answer> answer = std::make_shared<replica::Answer>();
-  bool was_unpacked = false;
-
- private:
-  const proto::Request request_;
-  const MonotonicTime deadline_;
-};
 
 void CommitAll(LoneReplica* world) {
   world->Settle();
@@ -76,11 +53,9 @@ std::vector<std::string> PlayPuts(const PutCase& played, FeatureLevel level, boo
       answers.push_back(world.Ask(request, kTimeout));
       continue;
     }
-    const std::string bytes = request.SerializeAsString();
     const MonotonicTime now = world.Now();
-    PutCaller caller(request, now + kTimeout);
-    world.replica().Put(wire::DecodePointRequest(bytes).value(), {now, now}, now + kTimeout,
-                        &caller);
+    SomePointCaller caller(request, now + kTimeout);
+    world.replica().Put(caller.point(), {now, now}, now + kTimeout, &caller);
     answers.push_back(caller.answer);
     at_once += caller.was_unpacked ? 0 : 1;
   }
@@ -143,7 +118,7 @@ TEST(APointPut, WaitsWhenTheNextTurnHasEnoughBytes) {
   const std::string value(wire::kPointValueBytesMax, 'v');
   const wire::PointRequest point{0, {}, 0, kShardKey, "", wire::PointPut{{}, {}, {}, value}};
   const auto is_at_once = [&] {
-    PutCaller caller(wire::RequestOf(point), kForever);
+    SomePointCaller caller(wire::RequestOf(point), kForever);
     world.replica().Put(point, {world.Now(), world.Now()}, kForever, &caller);
     return !caller.was_unpacked;
   };

@@ -8,6 +8,7 @@
 
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/lone_replica.h"
+#include "tests/unit/replica/some_point_caller.h"
 #include "wire/message_size.h"
 
 namespace ringfort::replica {
@@ -287,40 +288,32 @@ TEST_F(PrimaryWithLittleRoom, BoundsReadsThatWaitForARound) {
 }
 
 // [node.loop-reads]
-class PrimaryWithPageCache : public Primary, protected PointCaller {
+class PrimaryWithPageCache : public Primary {
  protected:
   PrimaryWithPageCache() : Primary({.whims = {.miss_one_in = 1, .in_page_cache = true}}) {
     Lease();
   }
 
-  void Answer(const wire::GotEntry& /*got*/) override { ++answers_; }
-  Reply TakeReply() override {
-    return [this](const proto::Response& /*response*/) { ++answers_; };
-  }
-  Request Unpack() override { return {GetRequest("a"), TakeReply()}; }
-
-  /// Of the one request that is under way.
-  bool IsAnsweredOnTheLoop() {
+  bool IsAnsweredOnTheLoop(const SomePointCaller& caller) {
     world_.RunReadyPasses();
-    const bool on_loop = answers_ == 1;
+    const bool on_loop = caller.answer->calls == 1;
     world_.Settle();
-    EXPECT_EQ(std::exchange(answers_, 0), 1);
+    EXPECT_EQ(caller.answer->calls, 1);
     return on_loop;
   }
-
-  int answers_ = 0;
 };
 
 TEST_F(PrimaryWithPageCache, ReadsItOnTheLoopOnlyForAWhile) {
   for (const int waited_ms : {9, 10}) {
     const MonotonicTime since = world_.Now() - milliseconds(waited_ms);
-    wire::PointRequest point;
-    point.shard_key = "a";
-    world_.replica().Get(point, {.arrived = since, .began = world_.Now(), .ended = world_.Now()},
-                         this);
-    EXPECT_EQ(IsAnsweredOnTheLoop(), waited_ms < 10);
-    world_.replica().Submit({.body = GetRequest("a"), .reply = TakeReply(), .arrived = since});
-    EXPECT_EQ(IsAnsweredOnTheLoop(), waited_ms < 10);
+    SomePointCaller first(GetRequest("a"));
+    world_.replica().Get(first.point(),
+                         {.arrived = since, .began = world_.Now(), .ended = world_.Now()}, &first);
+    EXPECT_EQ(IsAnsweredOnTheLoop(first), waited_ms < 10);
+    SomePointCaller second(GetRequest("a"));
+    world_.replica().Submit(
+        {.body = GetRequest("a"), .reply = second.TakeReply(), .arrived = since});
+    EXPECT_EQ(IsAnsweredOnTheLoop(second), waited_ms < 10);
   }
 }
 

@@ -1,0 +1,52 @@
+// Sends one point request, and notes which way it went.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "tests/unit/replica/lone_replica.h"
+
+namespace ringfort::replica {
+
+/// Outlives a get's answer.
+class SomePointCaller final : public PointCaller {
+ public:
+  explicit SomePointCaller(const proto::Request& request, MonotonicTime deadline = kForever)
+      : bytes_(request.SerializeAsString()), deadline_(deadline) {}
+
+  [[nodiscard]] wire::PointRequest point() const {
+    return wire::DecodePointRequest(bytes_).value();
+  }
+
+  void Answer(const wire::GotEntry& got) override {
+    got_entry = true;
+    TakeReply()(wire::ResponseOf(got));
+  }
+  PendingGet TakeGet() override {
+    return {{{}, TakeReply(), deadline_, requester},
+            [this](const wire::GotEntry& got) { Answer(got); }};
+  }
+  Reply TakeReply() override {
+    return [answer = answer](proto::Response response) {
+      ++answer->calls;
+      answer->response = std::move(response);
+    };
+  }
+  Request Unpack() override {
+    was_unpacked = true;
+    return {wire::RequestOf(point()), TakeReply(), deadline_, requester};
+  }
+
+  std::shared_ptr<SomeRequester> requester;
+  const std::shared_ptr<replica::Answer> answer = std::make_shared<replica::Answer>();
+  bool was_unpacked = false;
+  /// The answer was no protobuf object.
+  bool got_entry = false;
+
+ private:
+  const std::string bytes_;
+  const MonotonicTime deadline_;
+};
+
+}  // namespace ringfort::replica
