@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
 """Runs simulators with a planted mistake until each is found, and fails where one is not.
 
-Each patch says in its head "Found within: N seeds". The seeds 1 to N are run, with 3 and with 5
-nodes, until something is wrong. "Run with: FLAG" adds a flag of the simulator. "Begin at: seed K"
+Each patch says in its head "Found within: N seeds", and "Found by: CHECKER" once or several times.
+The seeds 1 to N are run, with 3 and with 5 nodes, until such a checker complains. The complaint of
+another is shown, and is no find: it may have nothing to do with the mistake.
+
+"Run with: FLAG" adds a flag of the simulator. "Begin at: seed K"
 changes only their order, to K...N and 1...K-1: it names the seed that found a slow one last.
 A change of the protocol moves those seeds; --write names them anew.
 """
@@ -33,6 +36,14 @@ def seeds_of(name):
     return int(found.group(1))
 
 
+def checkers_of(name):
+    """Those whose complaint is a find."""
+    checkers = re.findall(r"^Found by: (.+)$", head_of(name), re.MULTILINE)
+    if not checkers:
+        sys.exit(f"error: {name}.patch does not say 'Found by: CHECKER' before its diff")
+    return checkers
+
+
 def order_of(name):
     """All of its seeds, as ranges in the order in which they are run."""
     seeds = seeds_of(name)
@@ -50,12 +61,19 @@ def begin_at(name, seed):
 
 
 def hunt(bin_dir, name):
-    """As hunt_among, for all of its seeds."""
+    """As hunt_among, for all of its seeds and only its checkers."""
+    checkers = checkers_of(name)
     for seeds in order_of(name):
-        result = hunt_among(bin_dir, name, seeds)
-        if result[0]:
-            break
-    return result
+        while seeds:
+            found, seed, checker, _, what = result = hunt_among(bin_dir, name, seeds)
+            if not found:
+                break
+            if checker in checkers:
+                return result
+            print(f"no find: {name}, seed {seed}, {checker}: {what} (if the mistake causes that, add "
+                  f"'Found by: {checker}'; else it is a bug)", flush=True)
+            seeds = range(int(seed.split()[0]) + 1, seeds.stop)
+    return False, "-", "NOT FOUND", "-", "none of its checkers noticed it"
 
 
 def hunt_among(bin_dir, name, seeds):
