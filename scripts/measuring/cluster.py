@@ -101,11 +101,11 @@ class Cluster:
         self.Do("down", "--wipe")
         shutil.rmtree(self.home)
 
-    def Start(self):
-        self.Do("up", f"--config={self.config}", *self.options)
+    def Start(self, **env):
+        self.Do("up", f"--config={self.config}", *self.options, **env)
 
-    def Do(self, *words):
-        Output([ROOT / "scripts/cluster", *words], env=self.env, start_new_session=words[0] == "down")  # That is to end its work.
+    def Do(self, *words, **env):
+        Output([ROOT / "scripts/cluster", *words], env=self.env | env, start_new_session=words[0] == "down")  # That is to end its work.
 
     def Pids(self):
         return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]

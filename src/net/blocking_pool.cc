@@ -1,22 +1,58 @@
 // A queue for each asker, N threads.
 #include "net/blocking_pool.h"
 
+#include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
+#include "base/disk_wait.h"
 #include "base/thread_start.h"
+#include "net/clocks.h"
 
 namespace ringfort::net {
 
-BlockingPool::BlockingPool(std::size_t threads, const char* name) {
-  RF_CHECK(threads > 0);
-  threads_.reserve(threads);
-  for (std::size_t i = 0; i < threads; ++i) {
-    threads_.emplace_back([this, name] {
-      StartThread(name);
-      Work();
-    });
+/// Of one thread. A read of the page cache is over before another thread has woken up, so only
+/// waits that are likely to be long make room (decision 0059).
+class BlockingPool::WaitTimer final : public DiskWait::Listener {
+ public:
+  explicit WaitTimer(BlockingPool* pool) : pool_(pool) {}
+
+  void OnWaitBegins() override {
+    is_long_ = pool_->mean_wait_.load(std::memory_order_relaxed) >= kLongWait;
+    if (is_long_) pool_->OnLongWaitBegins();
+    began_ = MonotonicNow();
   }
+  void OnWaitEnds() override {
+    const Duration took = std::min(MonotonicNow() - began_, kCountedMax);
+    const Duration mean = pool_->mean_wait_.load(std::memory_order_relaxed);
+    pool_->mean_wait_.store(mean + (took - mean) / kWaitsOfMean, std::memory_order_relaxed);
+    if (is_long_) pool_->OnLongWaitEnds();
+  }
+
+ private:
+  static constexpr Duration kLongWait = std::chrono::microseconds(400);
+  /// One thread that has lost its processor does not make the disk slow.
+  static constexpr Duration kCountedMax = std::chrono::milliseconds(2);
+  static constexpr int kWaitsOfMean = 64;
+
+  BlockingPool* const pool_;
+  MonotonicTime began_;
+  bool is_long_ = false;
+};
+
+BlockingPool::BlockingPool(std::size_t parallelism, const char* name, std::size_t threads_max)
+    : parallelism_(parallelism), threads_max_(threads_max), name_(name) {
+  RF_CHECK(parallelism > 0);
+  while (threads_.size() < parallelism) AddThread();
+}
+
+void BlockingPool::AddThread() {
+  threads_.emplace_back([this] {
+    StartThread(name_);
+    WaitTimer timer(this);
+    Work();
+  });
 }
 
 void BlockingPool::Stop() {
@@ -40,8 +76,34 @@ void BlockingPool::PostFor(const void* asker, env::Task task) {
     std::deque<env::Task>& queue = queues_[asker];
     if (queue.empty()) turns_.push_back(asker);
     queue.push_back(std::move(task));
+    if (!MayBegin()) return;
   }
   changed_.notify_one();
+}
+
+// It grows here, not where a task is posted: a thread would inherit the processor of a pinned loop.
+void BlockingPool::OnLongWaitBegins() {
+  {
+    const std::lock_guard lock(mutex_);
+    --running_;
+    ++waiting_;
+    try {
+      if (!stopping_ && threads_.size() < std::min(parallelism_ + waiting_, threads_max_)) {
+        AddThread();
+      }
+    } catch (const std::system_error&) {
+      // The system has none now. Tasks wait longer, and the next read tries again.
+    }
+    if (!MayBegin()) return;
+  }
+  changed_.notify_one();
+}
+
+// It goes on though `parallelism` others may run: they may need a lock that it holds.
+void BlockingPool::OnLongWaitEnds() {
+  const std::lock_guard lock(mutex_);
+  --waiting_;
+  ++running_;
 }
 
 env::Task BlockingPool::TakeNext() {
@@ -59,15 +121,18 @@ env::Task BlockingPool::TakeNext() {
 }
 
 void BlockingPool::Work() {
+  std::unique_lock lock(mutex_);
   while (true) {
-    env::Task task;
+    changed_.wait(lock, [this] { return stopping_ || MayBegin(); });
+    if (stopping_) return;
+    ++running_;
     {
-      std::unique_lock lock(mutex_);
-      changed_.wait(lock, [this] { return stopping_ || !turns_.empty(); });
-      if (stopping_) return;
-      task = TakeNext();
+      const env::Task task = TakeNext();  // Its destructor may post.
+      lock.unlock();
+      task();
     }
-    task();
+    lock.lock();
+    --running_;
   }
 }
 

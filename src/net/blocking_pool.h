@@ -1,6 +1,7 @@
 // Threads for work that may block: disk reads that miss the cache, and the like.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
@@ -13,12 +14,15 @@
 
 namespace ringfort::net {
 
-/// Runs tasks on a fixed number of threads. Askers take turns, one task each; the tasks of one
+/// Runs tasks on a bounded number of threads. Askers take turns, one task each; the tasks of one
 /// begin in the order in which they were posted. What Post takes is one asker's. The queues have no
 /// bound of their own: whoever posts bounds what it has in flight.
 class BlockingPool final : public env::Executor {
  public:
-  explicit BlockingPool(std::size_t threads, const char* name = "pool");
+  /// A task begins while fewer than `parallelism` run. While the disk is slow, those in a DiskWait
+  /// do not count: for them it grows, up to `threads_max` threads in all [node.disk-threads].
+  explicit BlockingPool(std::size_t parallelism, const char* name = "pool",
+                        std::size_t threads_max = 0);
   BlockingPool(const BlockingPool&) = delete;
   BlockingPool& operator=(const BlockingPool&) = delete;
   ~BlockingPool() override { Stop(); }
@@ -30,10 +34,22 @@ class BlockingPool final : public env::Executor {
   void PostFor(const void* asker, env::Task task) override;
 
  private:
+  class WaitTimer;
+
+  void OnLongWaitBegins();
+  void OnLongWaitEnds();
+  void AddThread();
   void Work();
+  /// Requires the lock.
+  [[nodiscard]] bool MayBegin() const { return !turns_.empty() && running_ < parallelism_; }
   /// The next task of the asker whose turn it is. Requires the lock, and that there is one.
   env::Task TakeNext();
 
+  const std::size_t parallelism_;
+  const std::size_t threads_max_;
+  const char* const name_;
+  /// A moving average of the DiskWaits. Of two that end at once, one may be lost.
+  std::atomic<Duration> mean_wait_{Duration(0)};
   std::mutex mutex_;
   std::condition_variable changed_;
   // With mutex_.
@@ -41,7 +57,11 @@ class BlockingPool final : public env::Executor {
   std::unordered_map<const void*, std::deque<env::Task>> queues_;
   /// Those that have a queue, in the order of their turns.
   std::deque<const void*> turns_;
+  /// Tasks that have begun: outside a long wait, and inside one.
+  std::size_t running_ = 0;
+  std::size_t waiting_ = 0;
   bool stopping_ = false;
+  /// Does not change once it is stopping.
   std::vector<std::thread> threads_;
 };
 

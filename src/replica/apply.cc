@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/disk_wait.h"
 #include "replica/replica.h"
 #include "wire/status_codec.h"
 
@@ -215,6 +216,7 @@ void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, 
           }
           work->entries = *std::move(read);
         }
+        const DiskWait::ShortWork is_short;
         work->applied = machine_->Apply(work->entries, /*may_wait=*/true);
         // Damage is believed of a read from disk that fails twice.
         if (work->applied.status().code() == Code::kCorruption) {

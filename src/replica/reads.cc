@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/disk_wait.h"
 #include "replica/reader.h"
 #include "replica/replica.h"
 #include "ringfort/disk.pb.h"
@@ -69,6 +70,11 @@ struct Replica::PoolRead {
     const MonotonicTime now = host.Now();
     status = request.IsOver(now) ? TooLate() : CheckAllowance(request, now);
     if (!status.ok()) return;
+    // A scan may pass millions of tombstones behind its first block [node.disk-threads].
+    std::optional<DiskWait::ShortWork> is_short;
+    if (!request.body.has_scan() && request.body.get().keys_size() <= kKeysOnLoopMax) {
+      is_short.emplace();
+    }
     status = Read(data, host);
     // Damage is believed of a read from disk that fails twice [member.damage-believed].
     if (status.code() == Code::kCorruption) status = Read(data, host);

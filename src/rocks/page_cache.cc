@@ -6,11 +6,14 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <optional>
 #include <system_error>
 #include <utility>
 
 #include <google/protobuf/io/coded_stream.h>
 #include <rocksdb/compression_type.h>
+
+#include "base/disk_wait.h"
 
 namespace ringfort::rocks {
 namespace {
@@ -98,6 +101,10 @@ class PageCacheOnly::Table final : public rocksdb::FSRandomAccessFile {
   /// Fewer bytes only where the file ends.
   rocksdb::IOStatus ReadWaiting(std::uint64_t offset, std::span<char> to,
                                 rocksdb::Slice* result) const {
+    // A large read takes long from the page cache, too, and holds memory [node.disk-threads].
+    constexpr std::size_t kSmallBytesMax = std::size_t{64} << 10;
+    std::optional<DiskWait> wait;
+    if (to.size() <= kSmallBytesMax) wait.emplace();
     std::size_t done = 0;
     while (done < to.size()) {
       const ssize_t read = TEMP_FAILURE_RETRY(

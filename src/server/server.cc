@@ -9,12 +9,13 @@
 #include <utility>
 
 #include "node/bootstrap.h"
+#include "server/disk_threads.h"
 
 namespace ringfort::server {
 namespace {
 
-constexpr std::size_t kPoolThreads = 4;
-constexpr std::size_t kApplyThreads = 2;
+constexpr std::size_t kPoolParallelism = 4;
+constexpr std::size_t kApplyParallelism = 2;
 constexpr std::uint32_t kEventLinesPerSecond = 10;
 /// Of one shard's log: what its followers usually lack.
 constexpr std::size_t kLogCacheLeast = std::size_t{128} << 10;
@@ -61,8 +62,11 @@ Status Server::OpenNode(ring::ClusterConfig config) {
     loops_.push_back(std::make_unique<net::EventLoop>());
   }
   OpenTraces();
-  pool_ = std::make_unique<net::BlockingPool>(kPoolThreads, "pool");
-  apply_pool_ = std::make_unique<net::BlockingPool>(kApplyThreads, "apply");
+  const std::size_t disk_threads = flags_.disk_threads != 0
+                                       ? flags_.disk_threads
+                                       : DefaultDiskThreads(flags_.memory, descriptors_);
+  pool_ = std::make_unique<net::BlockingPool>(kPoolParallelism, "pool", disk_threads);
+  apply_pool_ = std::make_unique<net::BlockingPool>(kApplyParallelism, "apply", disk_threads);
   chunk_pool_ = std::make_unique<net::BlockingPool>(1, "chunks");
   shard_pool_ = std::make_unique<net::BlockingPool>(1, "whole-shards");
   node::NodeServices services;

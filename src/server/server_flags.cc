@@ -136,6 +136,9 @@ DEFINE_bool(
     page_cache_reads, true,
     "a read that misses the block cache tries the kernel's page cache before it goes to another "
     "thread. Give false where a filter of system calls kills for cachestat(2)");
+DEFINE_uint32(disk_threads, 0,
+              "so many gets (at least 4) may wait for a slow disk at once, and as many shards with "
+              "writes that read; 2 to 256. 0: 32, or fewer with little memory or few descriptors");
 DEFINE_uint32(write_buffer_mb, 0,
               "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256. Less "
               "makes the start after a crash faster, and writes slower");
@@ -292,6 +295,7 @@ Status CheckRanges() {
   };
   for (const Range& range : {
            Range{"io_threads", FLAGS_io_threads, 0, kLoopsMax},
+           Range{"disk_threads", FLAGS_disk_threads == 0 ? 2 : FLAGS_disk_threads, 2, 256},
            Range{"lease_ms", FLAGS_lease_ms, node::kLeaseMin.count(), 10'000},
            Range{"heartbeat_ms", FLAGS_heartbeat_ms, 1, FLAGS_lease_ms / node::kBeatsOfALease},
            Range{"election_timeout_ms", FLAGS_election_timeout_ms,
@@ -385,6 +389,7 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   if (!loops.ok()) return loops.status();
   ServerFlags flags;
   flags.page_cache_reads = FLAGS_page_cache_reads;
+  flags.disk_threads = FLAGS_disk_threads;
   if (FLAGS_durability == "relaxed") {
     flags.durability = wal::Durability::kRelaxed;
   } else if (FLAGS_durability != "synced") {

@@ -65,6 +65,8 @@ struct ServerFlags {
   wal::Durability durability = wal::Durability::kSynced;
   bool lease_reads = true;
   bool page_cache_reads = true;
+  /// 0: DefaultDiskThreads.
+  std::size_t disk_threads = 0;
   int io_threads = 1;
   /// The processor of each event loop; empty: the kernel chooses.
   std::vector<std::size_t> loop_cpus;

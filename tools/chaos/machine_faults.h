@@ -17,6 +17,9 @@ inline constexpr const char* kMachineFile = "RINGFORT_CHAOS_MACHINE";
 
 /// The file's content. All zero: nothing is wrong.
 struct MachineFaults {
+  /// How much longer each read of a table takes, if it may wait. It stands first: there
+  /// scripts/measuring/slow_disk.py writes it.
+  std::atomic<std::uint32_t> read_delay_us;
   /// Syncs of files and directories whose path holds `part`: 0 work, kStalls do not end before this
   /// changes, else fail with this errno. Written after `part`.
   std::atomic<std::int32_t> sync_fault;

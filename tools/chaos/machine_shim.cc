@@ -223,6 +223,8 @@ extern "C" {
 }
 
 [[gnu::visibility("default")]] ssize_t pread(int fd, void* bytes, std::size_t count, off_t offset) {
+  const std::chrono::microseconds longer(Faults() == nullptr ? 0 : Faults()->read_delay_us.load());
+  if (longer.count() != 0 && PathHolds(fd, ".sst")) std::this_thread::sleep_for(longer);
   HeldWrites::Get().LetGo(fd);
   return ::syscall(SYS_pread64, fd, bytes, count, offset);
 }

@@ -17,6 +17,7 @@ import xml.etree.ElementTree
 sys.path.insert(0, sys.argv.pop(1) + "/scripts")
 from measuring import floods, syscalls  # noqa: E402
 from measuring.cluster import BIN, ROOT, Cluster, Output, Until  # noqa: E402
+from measuring.slow_disk import SlowDiskCluster  # noqa: E402
 
 SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
 
@@ -188,6 +189,20 @@ class BenchTest(unittest.TestCase):
 
     def test_nodes_without_page_cache_reads_give_no_figure_of_them(self):
         self.assertScriptFails("as was asked for", "uncached", RINGFORT_NODE_FLAGS="--page_cache_reads=false")
+
+    def test_reads_of_a_slow_disk_overlap(self):
+        """[node.disk-threads]"""
+        keys = "--keys=6000", "--value_bytes=4000"
+        with SlowDiskCluster(flags="--cache_mb=4 --write_buffer_mb=8 --disk_threads=8", read_us=20_000, shards=16) as cluster:
+            def ThreadsAfter(pool, *load):
+                cluster.BenchWithoutErrors(*load, "--phase=run", "--outstanding=32", "--seconds=600ms", "--warmup=1ms", "--timeout=30s")
+                return [path.read_text().strip() for path in pathlib.Path(f"/proc/{cluster.Pids()[0]}/task").glob("*/comm")].count(pool)
+
+            for load in ("get", *keys), ("scan", *keys, "--prefix=scan/"):
+                cluster.Bench(*load, "--phase=load", "--timeout=30s")
+            self.assertEqual(ThreadsAfter("pool", "scan", *keys, "--prefix=scan/"), 4)
+            self.assertEqual(ThreadsAfter("pool", "get", *keys), 8)
+            self.assertEqual(ThreadsAfter("apply", "put", "--keep_ttl", *keys), 8)
 
     def test_script(self):
         words = "floods --only=handshakes --rounds=1 --seconds=1 --format=json"

@@ -14,6 +14,7 @@
 
 #include <rocksdb/iostats_context.h>
 
+#include "base/disk_wait.h"
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
 #include "tests/unit/rocks/await.h"
@@ -90,6 +91,26 @@ TEST_F(ColdTables, AreNotOpenedOnALoop) {
   PageCacheOnly scope(SIZE_MAX);
   EXPECT_TRUE(Options().file_system->NewRandomAccessFile(path, {}, &file, nullptr).IsBusy());
   EXPECT_TRUE(scope.missed());
+}
+
+// [node.disk-threads]
+TEST_F(ColdTables, TellOnlyOfSmallReads) {
+  struct : DiskWait::Listener {
+    void OnWaitBegins() override { calls += '('; }
+    void OnWaitEnds() override { calls += ')'; }
+    std::string calls;
+  } listener;
+  Open();
+  const std::string path = WriteTable({{.key = KeyOf("a"), .value = "1"}});
+  std::unique_ptr<rocksdb::FSRandomAccessFile> file;
+  ASSERT_TRUE(Options().file_system->NewRandomAccessFile(path, {}, &file, nullptr).ok());
+  const DiskWait::ShortWork is_short;
+  for (const std::size_t kib : {64U, 65U}) {
+    std::string buffer(kib << 10, '\0');
+    rocksdb::Slice read;
+    EXPECT_TRUE(file->Read(0, buffer.size(), {}, &read, buffer.data(), nullptr).ok());
+    EXPECT_EQ(listener.calls, "()");
+  }
 }
 
 class PageCache : public ColdTables {

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "server/control_group.h"
+#include "server/disk_threads.h"
 
 namespace ringfort::server {
 namespace {
@@ -99,6 +100,18 @@ TEST(MemoryShares, WhatIsGivenHoldsAndLeavesRoomForClients) {
   EXPECT_EQ(none.status().code(), Code::kInvalidArgument);
   EXPECT_THAT(none.status().message(),
               testing::HasSubstr("make 500 MiB, of --memory_mb=512; clients need 32 more"));
+}
+
+// [node.disk-threads]
+TEST(DiskThreads, AreFewWithLittleMemoryOrFewDescriptors) {
+  const auto threads = [](std::uint64_t memory_mb, std::uint64_t tables) {
+    return DefaultDiskThreads(DivideMemory(memory_mb << 20, 0, 0).value(), {.tables = tables});
+  };
+  EXPECT_EQ(threads(128, 10'000), 2U);
+  EXPECT_EQ(threads(1024, 10'000), 7U);
+  EXPECT_EQ(threads(4096, 10'000), 32U);
+  EXPECT_EQ(threads(65'536, 10'000), 32U);
+  EXPECT_EQ(threads(65'536, 64), 2U);
 }
 
 }  // namespace
