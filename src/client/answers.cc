@@ -45,10 +45,11 @@ void Engine::NoteSpeed(const Call& call, const wire::Answer& answer) {
       answer->error().code() == static_cast<std::uint32_t>(Code::kOverloaded)) {
     return node->window.Congested(call.asked_at, now);
   }
-  if (!call.is_write && !call.is_change) {
+  if (call.flow() != Flow::kWrites) {
     constexpr std::size_t kShare = 8;
     const std::size_t bytes = answer.point ? answer.point->payload_bytes : answer->ByteSizeLong();
-    node->answer_bytes = (node->answer_bytes * (kShare - 1) + bytes) / kShare;
+    std::size_t& mean = node->answer_bytes[call.flow()];
+    mean = (mean * (kShare - 1) + bytes) / kShare;
     node->latency.Add(now - call.asked_at);
   }
   // Other errors, and the answer to a copy of a write, have not waited for the log as long.
@@ -56,7 +57,7 @@ void Engine::NoteSpeed(const Call& call, const wire::Answer& answer) {
       call.way() == Window::Way::kLog &&
       (!answer->has_error() || IsOutcome(static_cast<Code>(answer->error().code())));
   const bool is_first = call.unanswered_attempts == 0;
-  node->window.Quick(call.charged, call.asked_at, now,
+  node->window.Quick(call.charged, call.flow(), call.asked_at, now,
                      is_logged && is_first ? Window::Way::kLog : Window::Way::kNode);
   if (is_logged && is_first && call.was_alone) node->window.Alone(now - call.asked_at, now);
   // Where every write takes longer than a try, no first try is ever answered.

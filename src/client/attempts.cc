@@ -21,19 +21,14 @@ std::uint32_t MaskBit(const std::vector<Node*>& replicas, const Node* node) {
   return std::uint32_t{1} << std::min<std::ptrdiff_t>(found - replicas.begin(), 30);
 }
 
-bool Writes(const Call& call) {
-  return call.is_write || call.is_change;
-}
-
 /// What the call takes of the node's window.
 std::size_t Charge(const Call& call, const Node& node) {
-  const std::size_t answer_bytes = Writes(call) ? 0 : node.answer_bytes;
-  return std::max(call.bytes, answer_bytes) + kRequestBytes;
+  return std::max(call.bytes, node.answer_bytes[call.flow()]) + kRequestBytes;
 }
 
-/// Of a read and a write that wait for the same node. Among themselves, each kind keeps its order.
-bool MayPass(const Call& later, const Call& earlier, const Node& node) {
-  return node.window.IsLarge(Charge(earlier, node)) && !node.window.IsLarge(Charge(later, node));
+/// Before the waiting calls of other flows. Each flow keeps its own order.
+bool MayPass(const Call& call, const Node& node) {
+  return node.window.FitsReserve(Charge(call, node), call.flow());
 }
 
 std::uint32_t MillisecondsLeft(Duration left) {
@@ -177,21 +172,21 @@ void Engine::FillCandidates(Call* call) {
   if (call->target == Call::Target::kMetaPrimary) call->hint = meta_primary_;
 }
 
-Engine::QueuedCalls& Engine::WaitingAt(const Node* node, bool writes) {
-  const std::size_t place = 2 * node->number + (writes ? 1 : 0);
-  while (waiting_.size() <= place) waiting_.emplace_back();
-  return waiting_[place];
+PerFlow<Engine::QueuedCalls>& Engine::WaitingAt(const Node* node) {
+  while (waiting_.size() <= node->number) waiting_.emplace_back();
+  return waiting_[node->number];
 }
 
 void Engine::SendInTurn(Call* call, Node* node) {
   // The rest is few and small, and operators need it most when there is no room.
   if (!call->is_for_shard()) return Send(call, node);
   const std::size_t charge = Charge(*call, *node);
-  const QueuedCalls& own = WaitingAt(node, Writes(*call));
-  QueuedCalls& other = WaitingAt(node, !Writes(*call));
+  PerFlow<QueuedCalls>& waiting = WaitingAt(node);
   const bool in_turn =
-      serving_ == node || (own.empty() && (other.empty() || MayPass(*call, *other.front(), *node)));
-  if (!in_turn || !node->window.HasRoom(charge)) {
+      serving_ == node || std::ranges::all_of(kFlows, [&](Flow flow) {
+        return waiting[flow].empty() || (flow != call->flow() && MayPass(*call, *node));
+      });
+  if (!in_turn || !node->window.HasRoom(charge, call->flow())) {
     // Nobody stands in line at a node that does not answer.
     return node->trust == Trust::kGood ? WaitForRoom(call, node) : PauseAfterRound(call);
   }
@@ -200,7 +195,7 @@ void Engine::SendInTurn(Call* call, Node* node) {
 }
 
 void Engine::WaitForRoom(Call* call, Node* node) {
-  node->window.UsedUp();
+  node->window.UsedUp(call->flow());
   if (call->refuse_when_busy && call->asked == nullptr) {
     return Fail(
         call, {Code::kOverloaded, node->Name() + " has " + std::to_string(node->window.requests()) +
@@ -212,29 +207,36 @@ void Engine::WaitForRoom(Call* call, Node* node) {
   call->asked_mask &= ~MaskBit(routing_.Replicas(ShardId(call->request.shard())), node);
   wheel_.Set(&call->alarm, call->deadline);
   call->turn = ++turns_;
-  WaitingAt(node, Writes(*call)).PushBack(call);
+  WaitingAt(node)[call->flow()].PushBack(call);
 }
 
 // Where more comes than the node takes, the oldest call is always about to end, and the node would
 // work for nobody. Then the newest goes first (Maurer, Fail at Scale, 2015, "Adaptive LIFO").
-Call* Engine::NextWaiting(Node* node, bool writes) {
-  QueuedCalls& waiting = WaitingAt(node, writes);
-  if (waiting.empty()) return nullptr;
+Call* Engine::NextWaiting(QueuedCalls* waiting, const Node& node) {
   const MonotonicTime answered_by =
-      loop_.Now() + std::min<Duration>(2 * node->window.latency(), waiting.front()->timeout / 2);
+      loop_.Now() + std::min<Duration>(2 * node.window.latency(), waiting->front()->timeout / 2);
   const bool is_late =
-      waiting.front()->deadline < answered_by && waiting.back()->deadline >= answered_by;
-  return is_late ? waiting.back() : waiting.front();
+      waiting->front()->deadline < answered_by && waiting->back()->deadline >= answered_by;
+  return is_late ? waiting->back() : waiting->front();
 }
 
 Call* Engine::NextWithRoom(Node* node) {
-  Call* first = NextWaiting(node, /*writes=*/false);
-  Call* second = NextWaiting(node, /*writes=*/true);
-  if (first == nullptr || (second != nullptr && second->turn < first->turn))
-    std::swap(first, second);
-  if (first == nullptr || node->window.HasRoom(Charge(*first, *node))) return first;
-  const bool passes = second != nullptr && MayPass(*second, *first, *node);
-  return passes && node->window.HasRoom(Charge(*second, *node)) ? second : nullptr;
+  PerFlow<QueuedCalls>& waiting = WaitingAt(node);
+  const auto has_room = [node](const Call* call) {
+    return node->window.HasRoom(Charge(*call, *node), call->flow());
+  };
+  const auto older = [](Call* one, Call* other) {
+    return one != nullptr && one->turn < other->turn ? one : other;
+  };
+  Call* oldest = nullptr;
+  Call* passing = nullptr;
+  for (const Flow flow : kFlows) {
+    if (waiting[flow].empty()) continue;
+    Call* const call = NextWaiting(&waiting[flow], *node);
+    oldest = older(oldest, call);
+    if (MayPass(*call, *node) && has_room(call)) passing = older(passing, call);
+  }
+  return oldest != nullptr && has_room(oldest) ? oldest : passing;
 }
 
 void Engine::ServeWaiting(Node* node) {
@@ -253,7 +255,7 @@ void Engine::ServeWaiting(Node* node) {
 
 void Engine::ScatterWaiting(Node* node) {
   QueuedCalls scattered;
-  for (const bool writes : {false, true}) scattered.Splice(&WaitingAt(node, writes));
+  for (const Flow flow : kFlows) scattered.Splice(&WaitingAt(node)[flow]);
   while (!scattered.empty()) {
     Call* call = scattered.front();
     call->queued.Leave();
@@ -263,12 +265,12 @@ void Engine::ScatterWaiting(Node* node) {
 
 void Engine::LeaveWindow(Call* call) {
   if (call->charged == 0) return;
-  call->asked->window.Ended(std::exchange(call->charged, 0));
+  call->asked->window.Ended(std::exchange(call->charged, 0), call->flow());
 }
 
 void Engine::Send(Call* call, Node* node) {
   call->was_alone = node->window.IsNearlyEmpty();
-  if (call->charged > 0) node->window.Sent(call->charged);
+  if (call->charged > 0) node->window.Sent(call->charged, call->flow());
   const MonotonicTime now = loop_.Now();
   call->stage = Call::Stage::kTrying;
   ++call->attempts;

@@ -160,6 +160,10 @@ struct Call {
   [[nodiscard]] bool is_for_shard() const {
     return target == Target::kPrimary || target == Target::kAnyReplica;
   }
+  [[nodiscard]] Flow flow() const {
+    if (is_write || is_change) return Flow::kWrites;
+    return request.has_scan() ? Flow::kScans : Flow::kGets;
+  }
   [[nodiscard]] Window::Way way() const {
     return body_case() == proto::Request::kWrite || request.has_open_session() ? Window::Way::kLog
                                                                                : Window::Way::kNode;

@@ -118,10 +118,10 @@ class Engine : private Sessions::Host {
   void Send(Call* call, Node* node);
   /// Takes the call's try out of its node's window.
   void LeaveWindow(Call* call);
-  [[nodiscard]] QueuedCalls& WaitingAt(const Node* node, bool writes);
-  /// Of the reads, or of the writes; null: none waits.
-  [[nodiscard]] Call* NextWaiting(Node* node, bool writes);
-  /// Of both; null: it has no room.
+  [[nodiscard]] PerFlow<QueuedCalls>& WaitingAt(const Node* node);
+  /// Of one flow, in which some wait.
+  [[nodiscard]] Call* NextWaiting(QueuedCalls* waiting, const Node& node);
+  /// Of all flows; null: it has no room.
   [[nodiscard]] Call* NextWithRoom(Node* node);
   /// Sends what waits for the node, as far as there is room.
   void ServeWaiting(Node* node);
@@ -183,9 +183,8 @@ class Engine : private Sessions::Host {
   Node* meta_primary_ = nullptr;
   /// By shard: calls whose pause ends when the primary is found.
   std::deque<QueuedCalls> paused_;
-  /// Two for each Node::number: the reads and the writes that wait until the node's window has
-  /// room.
-  std::deque<QueuedCalls> waiting_;
+  /// By Node::number: the calls that wait until the node's window has room.
+  std::deque<PerFlow<QueuedCalls>> waiting_;
   /// How many calls have begun to wait there.
   std::uint64_t turns_ = 0;
   /// Whose waiting calls are being sent: they pass those behind them.

@@ -47,8 +47,8 @@ struct Node {
   // Of the engine alone.
   Window window;
   Latency latency;
-  /// What an answer to a read takes, on average: it travels as well.
-  std::size_t answer_bytes = 0;
+  /// What an answer to a read takes, on average: it travels as well. 0 for writes.
+  PerFlow<std::size_t> answer_bytes;
 
   // Of Nodes alone.
   std::unique_ptr<Channel> channel;

@@ -24,21 +24,24 @@ Window::Window(const WindowTuning& tuning)
       requests_known_good_(static_cast<double>(tuning.requests_most)),
       bytes_known_good_(static_cast<double>(tuning.bytes_most)) {}
 
-void Window::Sent(std::size_t bytes) {
+void Window::Sent(std::size_t bytes, Flow flow) {
   ++requests_;
+  ++flow_requests_[flow];
   bytes_ += bytes;
-  if (IsLarge(bytes)) large_bytes_ += bytes;
+  (IsLarge(bytes) ? large_bytes_ : small_bytes_[flow]) += bytes;
   requests_peak_ = std::max(requests_peak_, requests_);
   bytes_peak_ = std::max(bytes_peak_, bytes_);
 }
 
-void Window::Ended(std::size_t bytes) {
+void Window::Ended(std::size_t bytes, Flow flow) {
   --requests_;
+  --flow_requests_[flow];
   bytes_ -= bytes;
-  if (IsLarge(bytes)) large_bytes_ -= bytes;
+  (IsLarge(bytes) ? large_bytes_ : small_bytes_[flow]) -= bytes;
 }
 
-void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way) {
+void Window::Quick(std::size_t bytes, Flow flow, MonotonicTime sent_at, MonotonicTime now,
+                   Way way) {
   const Duration took = now - sent_at;
   latency_ = took;
   if (IsLarge(bytes)) {
@@ -48,9 +51,12 @@ void Window::Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, 
   if (way == Way::kLog) shortest_logged_.Note(took, now);
   shortest_.Note(took, now);
   if (IsSlow(took, way)) return Congested(sent_at, now);
-  if (IsSlowForItsSize(bytes, took, way)) return Shrink(sent_at, now, /*requests_too=*/false);
-  if (!used_up_) return;
-  used_up_ = false;
+  // A page may be slow by itself. To narrow the window for it would only hold back the other flows.
+  const bool is_lone_page = flow == Flow::kScans && large_bytes_ == bytes;
+  if (!is_lone_page && IsSlowForItsSize(bytes, took, way)) {
+    return Shrink(sent_at, now, /*requests_too=*/false);
+  }
+  if (!std::exchange(used_up_[flow], false)) return;
   requests_max_ += requests_max_ < requests_known_good_ ? 1 : kRequestsStep / requests_max_;
   bytes_max_ += bytes_max_ < bytes_known_good_
                     ? static_cast<double>(bytes)

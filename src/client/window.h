@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "base/time.h"
+#include "client/flow.h"
 #include "client/tuning.h"
 
 namespace ringfort::client {
@@ -16,7 +17,7 @@ namespace ringfort::client {
 /// round trip: additive increase, multiplicative decrease (Chiu and Jain, Analysis of the Increase
 /// and Decrease Algorithms, 1989, section 3), with delay as the signal (Brakmo and Peterson, TCP
 /// Vegas, 1995, section 3.2). One large request may always be on its way, whatever its size, and
-/// the narrowest window of small ones beside it. Lives on the client's loop.
+/// beside it the narrowest window of small ones for each flow. Lives on the client's loop.
 class Window {
  public:
   /// What an answer has waited for. Each way is compared with its own shortest time: a far follower
@@ -26,25 +27,32 @@ class Window {
   explicit Window(const WindowTuning& tuning);
 
   /// Whether a request of `bytes` may leave now.
-  [[nodiscard]] bool HasRoom(std::size_t bytes) const {
+  [[nodiscard]] bool HasRoom(std::size_t bytes, Flow flow) const {
     if (IsLarge(bytes) && large_bytes_ == 0) return true;
-    if (requests_ >= static_cast<std::size_t>(requests_max_)) return false;
-    return bytes_ + bytes <= static_cast<std::size_t>(bytes_max_) ||
-           (!IsLarge(bytes) && bytes_ - large_bytes_ + bytes <= tuning_->bytes_least);
+    if (requests_ >= static_cast<std::size_t>(requests_max_) &&
+        flow_requests_[flow] >= tuning_->requests_least) {
+      return false;
+    }
+    return bytes_ + bytes <= static_cast<std::size_t>(bytes_max_) || FitsReserve(bytes, flow);
+  }
+  /// Its flow may have these bytes, whatever the others have.
+  [[nodiscard]] bool FitsReserve(std::size_t bytes, Flow flow) const {
+    return !IsLarge(bytes) && small_bytes_[flow] + bytes <= tuning_->bytes_least;
   }
   [[nodiscard]] bool IsLarge(std::size_t bytes) const { return bytes >= tuning_->large_bytes; }
   /// No more is on its way than the narrowest window takes: that is no queue.
   [[nodiscard]] bool IsNearlyEmpty() const {
     return requests_ < tuning_->requests_least && bytes_ < tuning_->bytes_least;
   }
-  /// Somebody waits for room: only a window that is used up grows.
-  void UsedUp() { used_up_ = true; }
+  /// Somebody waits for room: only a window that is used up grows, and by the answers of that flow.
+  void UsedUp(Flow flow) { used_up_[flow] = true; }
 
-  void Sent(std::size_t bytes);
+  void Sent(std::size_t bytes, Flow flow);
   /// A request was answered, or is not on its way any more.
-  void Ended(std::size_t bytes);
+  void Ended(std::size_t bytes, Flow flow);
   /// A request sent at `sent_at` was answered without trouble. Before its Ended().
-  void Quick(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way = Way::kNode);
+  void Quick(std::size_t bytes, Flow flow, MonotonicTime sent_at, MonotonicTime now,
+             Way way = Way::kNode);
   /// A write that was sent more than once was answered so long after its first try.
   void Repeated(Duration took, MonotonicTime now) { shortest_logged_.Note(took, now); }
   /// So long a write took that was sent while the window IsNearlyEmpty().
@@ -98,9 +106,11 @@ class Window {
 
   const WindowTuning* tuning_;
   std::size_t requests_ = 0;
+  PerFlow<std::size_t> flow_requests_;
   std::size_t bytes_ = 0;
-  /// Of bytes_, those of large requests.
+  /// Of bytes_, those of large requests, and the rest.
   std::size_t large_bytes_ = 0;
+  PerFlow<std::size_t> small_bytes_;
   double requests_max_;
   double bytes_max_;
   /// Below them growth is fast.
@@ -109,7 +119,7 @@ class Window {
   /// The most that was on its way since the window last shrank.
   std::size_t requests_peak_ = 0;
   std::size_t bytes_peak_ = 0;
-  bool used_up_ = false;
+  PerFlow<bool> used_up_;
   Duration latency_{0};
   /// The same of the last large one, for half a minute after `large_answered_at_`.
   Duration large_latency_{0};

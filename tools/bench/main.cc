@@ -145,12 +145,14 @@ std::vector<BenchCommand> Commands() {
   const std::vector<BenchCommand> more = {
       {{.name = "pattern",
         .summary = "Uses the cluster as services do: queues, carts, hot keys.",
-        .details = "One round of queue: put at the tail, scan for the head, delete that. carts: "
-                   "put three entries, delete their range. hot-key: increment the one counter of "
-                   "all. hot-shard: put under the one shard key of all. counters: increment 16 "
-                   "under it, in a batch. beside-large: one caller puts 8 MiB there, the others "
-                   "get a key that is absent. touches: give the one value of all, of 1 MiB, a new "
-                   "time to live. The keys begin with pattern/.",
+        .details =
+            "One round of queue: put at the tail, scan for the head, delete that. carts: "
+            "put three entries, delete their range. hot-key: increment the one counter of "
+            "all. hot-shard: put under the one shard key of all. counters: increment 16 "
+            "under it, in a batch. beside-large: one caller puts 8 MiB there, the others "
+            "get a key that is absent. beside-scans: one caller gets such a key and is measured, "
+            "the others scan 1 MB. touches: give the one value of all, of 1 MiB, a new "
+            "time to live. The keys begin with pattern/.",
         .flags = {{.name = "name",
                    .kind = FlagKind::kChoice,
                    .default_value = "queue",

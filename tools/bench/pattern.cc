@@ -96,12 +96,29 @@ Status UnlessAbsent(const Status& status) {
   return status.code() == Code::kNotFound ? Status::Ok() : status;
 }
 
-void BesideLarge(const Round& round) {
-  static const std::string large(limits::kValueMax, 'v');
-  if (round.caller == 0) return round.client->AsyncPut(round.shared_key, large, {}, round.End());
+void GetAbsent(const Round& round) {
   round.client->AsyncGet({round.shared_key, "absent"}, {}, [done = round.done](const auto& got) {
     done(UnlessAbsent(got.status()));
   });
+}
+
+void BesideLarge(const Round& round) {
+  static const std::string large(limits::kValueMax, 'v');
+  if (round.caller == 0) return round.client->AsyncPut(round.shared_key, large, {}, round.End());
+  GetAbsent(round);
+}
+
+void BesideScans(const Round& round) {
+  static constexpr std::uint32_t kEntries = 1000;
+  if (round.caller == 0) return GetAbsent(round);
+  const auto fill_if_empty = [round](const ScanPage& page) {
+    if (!page.entries.empty() || round.caller != 1) return round.done(Status::Ok());
+    Batch batch(round.shared_key);
+    for (std::uint32_t i = 0; i < kEntries; ++i)
+      batch.Put(std::to_string(i), std::string(1000, 'v'));
+    round.client->AsyncWrite(batch, {}, round.End());
+  };
+  round.client->AsyncScan(round.shared_key, {}, {.limit = kEntries}, round.Then(fill_if_empty));
 }
 
 void Touches(const Round& round) {
@@ -118,13 +135,16 @@ void Touches(const Round& round) {
 struct Pattern {
   std::string_view name;
   void (*begin)(const Round&);
+  /// Of the callers after these, only the errors count.
+  std::uint64_t callers_measured = UINT64_MAX;
 };
-constexpr std::array<Pattern, 7> kPatterns{{{"queue", Queue},
+constexpr std::array<Pattern, 8> kPatterns{{{"queue", Queue},
                                             {"carts", Carts},
                                             {"hot-key", HotKey},
                                             {"hot-shard", HotShard},
                                             {"counters", Counters},
                                             {"beside-large", BesideLarge},
+                                            {"beside-scans", BesideScans, 1},
                                             {"touches", Touches}}};
 
 struct PatternFigures {
@@ -143,7 +163,7 @@ class Callers {
     const std::string shared = "pattern/" + std::string(pattern_.name);
     pattern_.begin({client, caller, shared, shared + "/" + std::to_string(caller), number,
                     [=, this, began = PatternClock::now()](const Status& status) {
-                      if (Note(status, began)) Begin(client, caller, number + 1);
+                      if (Note(caller, status, began)) Begin(client, caller, number + 1);
                     }});
   }
   [[nodiscard]] PatternClock::duration passed() const { return PatternClock::now() - start_; }
@@ -160,15 +180,15 @@ class Callers {
 
  private:
   /// False: it is over.
-  bool Note(const Status& status, PatternClock::time_point began) {
+  bool Note(std::uint64_t caller, const Status& status, PatternClock::time_point began) {
     const PatternClock::time_point now = PatternClock::now();
     const std::lock_guard lock(mutex_);
     if (is_stopped_ || now - start_ >= time_) return false;
-    if (status.ok()) {
+    if (!status.ok()) {
+      Count(&figures_.errors, status);
+    } else if (caller < pattern_.callers_measured) {
       figures_.latencies.Record(now - began);
       ++figures_.thirds.at(static_cast<std::size_t>(3 * (now - start_) / time_));
-    } else {
-      Count(&figures_.errors, status);
     }
     return true;
   }

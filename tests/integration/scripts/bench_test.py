@@ -128,7 +128,7 @@ class BenchTest(unittest.TestCase):
 
     def test_patterns(self):
         with Cluster(shards=4) as cluster:
-            for name in ("queue", "carts", "hot-key", "hot-shard", "counters", "beside-large", "touches"):
+            for name in ("queue", "carts", "hot-key", "hot-shard", "counters", "beside-large", "beside-scans", "touches"):
                 # So many of counters have more increments under way than a session may [session.counters].
                 ran = cluster.Bench("pattern", f"--name={name}", "--outstanding=256", "--seconds=1s", "--timeout=30s")
                 self.assertEqual(ran["errors"], {})

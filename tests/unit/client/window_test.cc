@@ -16,12 +16,12 @@ class WindowTest : public testing::Test {
   std::size_t Round(std::size_t bytes, Duration took, Window::Way way = Window::Way::kNode) {
     const MonotonicTime sent_at = now_;
     std::size_t sent = 0;
-    for (; window_.HasRoom(bytes); ++sent) window_.Sent(bytes);
+    for (; window_.HasRoom(bytes, Flow::kWrites); ++sent) window_.Sent(bytes, Flow::kWrites);
     now_ += took;
     for (std::size_t i = 0; i < sent; ++i) {
-      window_.UsedUp();
-      window_.Quick(bytes, sent_at, now_, way);
-      window_.Ended(bytes);
+      window_.UsedUp(Flow::kWrites);
+      window_.Quick(bytes, Flow::kWrites, sent_at, now_, way);
+      window_.Ended(bytes, Flow::kWrites);
     }
     return sent;
   }
@@ -81,6 +81,23 @@ TEST_F(WindowTest, LargeRequestsFormNoQueue) {
   EXPECT_GE(Round(100, 1ms), tuning_.requests_first) << "small ones go on as before";
 }
 
+TEST_F(WindowTest, SmallAnswersDoNotUseUpTheGrowthForLargeOnes) {
+  constexpr std::size_t kLarge = std::size_t{1} << 20;
+  window_.UsedUp(Flow::kScans);
+  window_.Quick(100, Flow::kGets, now_, now_);
+  window_.Quick(kLarge, Flow::kScans, now_, now_);
+  EXPECT_EQ(Round(kLarge, 1ms), 5U);
+}
+
+TEST_F(WindowTest, OneSlowScannerDoesNotNarrowItForOthers) {
+  constexpr std::size_t kLarge = std::size_t{1} << 20;
+  window_.Quick(100, Flow::kGets, now_, now_);
+  window_.Sent(kLarge, Flow::kScans);
+  window_.Quick(kLarge, Flow::kScans, now_, now_ + 50ms);
+  window_.Ended(kLarge, Flow::kScans);
+  EXPECT_EQ(Round(kLarge, 1ms), 4U);
+}
+
 TEST_F(WindowTest, OneRequestAlwaysHasRoom) {
   EXPECT_EQ(Round(std::size_t{64} << 20, 1ms), 1u);
   for (int i = 0; i < 30; ++i) Round(100, 150ms);
@@ -94,7 +111,7 @@ TEST_F(WindowTest, IsBoundedInBytes) {
 }
 
 TEST_F(WindowTest, WhatIsOnItsWayIsAllowedTime) {
-  window_.Sent(std::size_t{8} << 20);
+  window_.Sent(std::size_t{8} << 20, Flow::kWrites);
   EXPECT_EQ(window_.Allowance(Window::Way::kNode), 2s);
 }
 
@@ -102,7 +119,7 @@ TEST_F(WindowTest, OnlyLargeRequestsGetMoreTimeAndOnlyWhileTheWayIsSlow) {
   constexpr std::size_t kLarge = std::size_t{8} << 20;
   Round(100, 0s);
   Round(kLarge, 8s);
-  window_.Sent(kLarge);
+  window_.Sent(kLarge, Flow::kWrites);
   const auto allowance = [this](std::size_t bytes, std::uint32_t unanswered, MonotonicTime at) {
     return window_.AllowanceFor(bytes, unanswered, at, Window::Way::kNode);
   };
@@ -110,7 +127,7 @@ TEST_F(WindowTest, OnlyLargeRequestsGetMoreTimeAndOnlyWhileTheWayIsSlow) {
   EXPECT_EQ(allowance(kLarge, 0, now_ + 1min), 2s);
   EXPECT_EQ(allowance(kLarge, 1000, now_), 128s);
   EXPECT_EQ(allowance(100, 1000, now_), 2s);
-  window_.Quick(tuning_.large_bytes, now_, now_ + 300ms);
+  window_.Quick(tuning_.large_bytes, Flow::kWrites, now_, now_ + 300ms);
   EXPECT_EQ(allowance(kLarge, 0, now_), 2s) << "one slow sync delays no failover";
 }
 
@@ -218,6 +235,49 @@ TEST_F(BusyNode, SmallCallsDoNotWaitForLargeOnes) {
   const auto last = Put(KeyIn(0), "small");
   EXPECT_LT(Wait(sent).value(), Wait(waits).value());
   EXPECT_LT(Wait(waits).value(), Wait(last).value()) << "no write passes another";
+}
+
+/// Scans of KeyIn(0) find so many bytes, and take 200 ms. Other calls take no time.
+class BesideScans : public ClientFixture, public testing::WithParamInterface<std::size_t> {
+ protected:
+  void SetUp() override {
+    ClientFixture::SetUp();
+    Await(Put(KeyIn(0), std::string(GetParam(), 'x')));
+    cluster_.service_time = [](std::uint32_t, const proto::Request& request) {
+      return request.has_scan() ? Duration(200ms) : Duration(0);
+    };
+    for (int i = 0; i < 20; ++i) Await(Scans(1));
+  }
+  /// The last of them.
+  Handle<Result<ScanPage>> Scans(int count) {
+    Handle<Result<ScanPage>> last;
+    for (int i = 0; i < count; ++i) {
+      last = std::make_shared<Awaited<Result<ScanPage>>>();
+      frontend_->Scan(KeyIn(0), {}, {.timeout = 60s}, Into(last));
+    }
+    return last;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Pages, BesideScans, testing::Values(1000, 100'000, 1'000'000));
+
+// The run: 64 threads of a service scan. Another one got three answers a second.
+TEST_P(BesideScans, SmallCallsDoNotWait) {
+  const auto last = Scans(200);
+  const MonotonicTime start = loop_.Now();
+  for (int i = 0; i < 20; ++i) {
+    Await(Get(KeyIn(0, 1)));
+    Await(Put(KeyIn(0, 1), "v"));
+  }
+  EXPECT_LT(loop_.Now() - start, 100ms);
+  EXPECT_TRUE(Wait(last).ok());
+}
+
+TEST_P(BesideScans, SmallAnswersDoNotMakePagesSeemSmall) {
+  for (int i = 0; i < 100; ++i) Await(Get(KeyIn(0, 1)));
+  cluster_.arrivals.clear();
+  Scans(200);
+  loop_.RunFor(100ms);
+  EXPECT_LE(cluster_.arrivals.size(), 1 + tuning_.window.bytes_least / GetParam());
 }
 
 // The run: they were taken to be as large as the answers to earlier gets, and went one by one.
