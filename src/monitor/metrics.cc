@@ -307,6 +307,23 @@ void AddNode(const proto::NodeStatus& status, Families* out) {
              static_cast<double>(status.log_bytes()));
 }
 
+void AddPool(const std::string& name, const PoolLoad& load, Families* out) {
+  for (const auto& [state, tasks] :
+       {std::pair{"queued", load.queued}, {"running", load.running}, {"waiting", load.waiting}}) {
+    out->Gauge("ringfort_pool_tasks",
+               "Tasks of a pool of threads: queued, running, or waiting for a slow disk with room "
+               "made for others. In the pool for requests, one that runs makes this page.",
+               static_cast<double>(tasks), {{"pool", name}, {"state", state}});
+  }
+  out->Gauge("ringfort_pool_threads_limit",
+             "Tasks that a pool may have begun at once. --disk_threads raises it.",
+             static_cast<double>(load.threads_max), {{"pool", name}});
+  out->Gauge("ringfort_pool_disk_wait_seconds",
+             "A moving average of a pool's small reads of tables, each counted up to 2 ms. From "
+             "0.4 ms on the pool grows.",
+             std::chrono::duration<double>(load.mean_wait).count(), {{"pool", name}});
+}
+
 void AddFigures(const Figures& figures, Families* out) {
   for (const RequestFigures& kind : figures.requests) {
     for (const auto& [code, count] : kind.codes) {
@@ -332,6 +349,7 @@ void AddFigures(const Figures& figures, Families* out) {
   out->Histogram("ringfort_loop_delay_seconds",
                  "How late the node's loops do what is due, looked at ten times a second.",
                  figures.loop_delays);
+  for (const auto& [name, load] : figures.pools) AddPool(name, load, out);
   out->Counter("ringfort_log_entries_total", "Entries written to the replicated log.",
                static_cast<double>(figures.log_entries));
   out->Counter("ringfort_log_written_bytes_total", "Bytes of those entries.",

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/duration_histogram.h"
+#include "base/pool_load.h"
 #include "ringfort/client.pb.h"
 
 namespace ringfort::monitor {
@@ -47,6 +48,7 @@ struct Figures {
   std::uint64_t log_bytes_written = 0;
   /// How late the loops do what is due.
   DurationHistogram::Counts loop_delays;
+  std::vector<std::pair<std::string, PoolLoad>> pools;
   ProcessFigures process;
   /// What its parts have of the process's memory, by their names.
   std::vector<std::pair<std::string, std::uint64_t>> memory;

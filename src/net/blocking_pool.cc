@@ -2,6 +2,7 @@
 #include "net/blocking_pool.h"
 
 #include <algorithm>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -12,22 +13,34 @@
 
 namespace ringfort::net {
 
-/// Of one thread. A read of the page cache is over before another thread has woken up, so only
+/// Of one task. A read of the page cache is over before another thread has woken up, so only
 /// waits that are likely to be long make room (decision 0059).
-class BlockingPool::WaitTimer final : public DiskWait::Listener {
+class BlockingPool::TaskTimer final : public DiskWait::Listener {
  public:
-  explicit WaitTimer(BlockingPool* pool) : pool_(pool) {}
+  explicit TaskTimer(BlockingPool* pool) : pool_(pool) {}
 
-  void OnWaitBegins() override {
-    is_long_ = pool_->mean_wait_.load(std::memory_order_relaxed) >= kLongWait;
+  void OnWaitBegins(DiskWait::Access access) override {
+    mean_ = access == DiskWait::Access::kScan ? &pool_->mean_scan_wait_ : &pool_->mean_lookup_wait_;
+    is_long_ = mean_->load(std::memory_order_relaxed) >= kLongWait;
     if (is_long_) pool_->OnLongWaitBegins();
     began_ = MonotonicNow();
   }
   void OnWaitEnds() override {
-    const Duration took = std::min(MonotonicNow() - began_, kCountedMax);
-    const Duration mean = pool_->mean_wait_.load(std::memory_order_relaxed);
-    pool_->mean_wait_.store(mean + (took - mean) / kWaitsOfMean, std::memory_order_relaxed);
+    if (mean_ != &pool_->mean_scan_wait_ || ++waits_ <= kWaitsOfScan) {
+      const Duration took = std::min(MonotonicNow() - began_, kCountedMax);
+      const Duration mean = mean_->load(std::memory_order_relaxed);
+      mean_->store(mean + (took - mean) / kWaitsOfMean, std::memory_order_relaxed);
+    }
     if (is_long_) pool_->OnLongWaitEnds();
+  }
+  bool HasComputedLong() override {
+    const Duration now = ThreadCpuTime();
+    if (!long_from_) long_from_ = now + kLongWork;
+    return now >= *long_from_;
+  }
+  bool IsCrowded() override {
+    const std::lock_guard lock(pool_->mutex_);
+    return pool_->running_ > pool_->parallelism_;
   }
 
  private:
@@ -35,14 +48,20 @@ class BlockingPool::WaitTimer final : public DiskWait::Listener {
   /// One thread that has lost its processor does not make the disk slow.
   static constexpr Duration kCountedMax = std::chrono::milliseconds(2);
   static constexpr int kWaitsOfMean = 64;
+  /// The later blocks of a scan are read ahead, and would make the disk seem quick.
+  static constexpr int kWaitsOfScan = 3;
+  static constexpr Duration kLongWork = std::chrono::milliseconds(10);
 
   BlockingPool* const pool_;
+  std::atomic<Duration>* mean_ = nullptr;
   MonotonicTime began_;
   bool is_long_ = false;
+  int waits_ = 0;
+  std::optional<Duration> long_from_;
 };
 
 BlockingPool::BlockingPool(std::size_t parallelism, const char* name, std::size_t threads_max)
-    : parallelism_(parallelism), threads_max_(threads_max), name_(name) {
+    : parallelism_(parallelism), threads_max_(std::max(parallelism, threads_max)), name_(name) {
   RF_CHECK(parallelism > 0);
   while (threads_.size() < parallelism) AddThread();
 }
@@ -50,7 +69,6 @@ BlockingPool::BlockingPool(std::size_t parallelism, const char* name, std::size_
 void BlockingPool::AddThread() {
   threads_.emplace_back([this] {
     StartThread(name_);
-    WaitTimer timer(this);
     Work();
   });
 }
@@ -79,6 +97,16 @@ void BlockingPool::PostFor(const void* asker, env::Task task) {
     if (!MayBegin()) return;
   }
   changed_.notify_one();
+}
+
+PoolLoad BlockingPool::Load() const {
+  const std::lock_guard lock(mutex_);
+  PoolLoad load{.threads_max = threads_max_,
+                .running = running_,
+                .waiting = waiting_,
+                .mean_wait = std::max(mean_lookup_wait_.load(), mean_scan_wait_.load())};
+  for (const auto& [asker, queue] : queues_) load.queued += queue.size();
+  return load;
 }
 
 // It grows here, not where a task is posted: a thread would inherit the processor of a pinned loop.
@@ -129,6 +157,7 @@ void BlockingPool::Work() {
     {
       const env::Task task = TakeNext();  // Its destructor may post.
       lock.unlock();
+      TaskTimer timer(this);
       task();
     }
     lock.lock();

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/pool_load.h"
 #include "env/loop.h"
 
 namespace ringfort::net {
@@ -33,8 +34,11 @@ class BlockingPool final : public env::Executor {
   void Post(env::Task task) override { PostFor(nullptr, std::move(task)); }
   void PostFor(const void* asker, env::Task task) override;
 
+  /// Thread-safe. Its time grows with the askers that wait.
+  [[nodiscard]] PoolLoad Load() const;
+
  private:
-  class WaitTimer;
+  class TaskTimer;
 
   void OnLongWaitBegins();
   void OnLongWaitEnds();
@@ -48,9 +52,10 @@ class BlockingPool final : public env::Executor {
   const std::size_t parallelism_;
   const std::size_t threads_max_;
   const char* const name_;
-  /// A moving average of the DiskWaits. Of two that end at once, one may be lost.
-  std::atomic<Duration> mean_wait_{Duration(0)};
-  std::mutex mutex_;
+  /// Moving averages of the DiskWaits. Of two that end at once, one may be lost.
+  std::atomic<Duration> mean_lookup_wait_{Duration(0)};
+  std::atomic<Duration> mean_scan_wait_{Duration(0)};
+  mutable std::mutex mutex_;
   std::condition_variable changed_;
   // With mutex_.
   /// None is empty.

@@ -6,11 +6,22 @@
 #include "base/check.h"
 
 namespace ringfort::net {
+namespace {
+
+Duration ReadClock(clockid_t clock) {
+  timespec now{};
+  RF_CHECK(clock_gettime(clock, &now) == 0);
+  return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
+}
+
+}  // namespace
 
 MonotonicTime MonotonicNow() {
-  timespec now{};
-  RF_CHECK(clock_gettime(CLOCK_BOOTTIME, &now) == 0);
-  return MonotonicTime(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec));
+  return MonotonicTime(ReadClock(CLOCK_BOOTTIME));
+}
+
+Duration ThreadCpuTime() {
+  return ReadClock(CLOCK_THREAD_CPUTIME_ID);
 }
 
 std::chrono::system_clock::time_point SystemWallClock::Now() const {

@@ -10,6 +10,9 @@ namespace ringfort::net {
 /// through the vDSO. Thread-safe.
 MonotonicTime MonotonicNow();
 
+/// How long the calling thread has run on a processor. A system call.
+Duration ThreadCpuTime();
+
 /// CLOCK_REALTIME. Thread-safe.
 class SystemWallClock final : public env::WallClock {
  public:

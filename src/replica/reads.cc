@@ -62,6 +62,9 @@ void ChargeUnshown(const Request& read, std::size_t work_bytes, const proto::Res
 /// A read on its way through the pool. A point get that succeeds is answered there, so that its
 /// value is copied only once (decision 0039).
 struct Replica::PoolRead {
+  /// A scan may pass millions of tombstones behind its first block [node.disk-threads].
+  enum class Length : std::uint8_t { kUnknown, kBrokenOff, kLong };
+
   explicit PoolRead(Request read) : request(std::move(read)) {}
   PoolRead(const wire::PointRequest& get, PendingGet pending)
       : request(std::move(pending.request)), point(get), answer(std::move(pending.answer)) {}
@@ -70,21 +73,27 @@ struct Replica::PoolRead {
     const MonotonicTime now = host.Now();
     status = request.IsOver(now) ? TooLate() : CheckAllowance(request, now);
     if (!status.ok()) return;
-    // A scan may pass millions of tombstones behind its first block [node.disk-threads].
+    work_bytes = 0;  // A run that was broken off counts only where no other follows.
     std::optional<DiskWait::ShortWork> is_short;
-    if (!request.body.has_scan() && request.body.get().keys_size() <= kKeysOnLoopMax) {
-      is_short.emplace();
+    if (length == Length::kUnknown) {
+      is_short.emplace(request.body.has_scan() ? DiskWait::Access::kScan
+                                               : DiskWait::Access::kLookup);
     }
     status = Read(data, host);
     // Damage is believed of a read from disk that fails twice [member.damage-believed].
     if (status.code() == Code::kCorruption) status = Read(data, host);
     if (status.code() == Code::kDeadlineExceeded) work_bytes += BytesOfTime(host.Now() - now);
+    if (!status.ok()) response.Clear();  // No budget counts it, and it may wait in line again.
   }
 
   Status Read(const storage::ShardData& data, const Host& host) {
     constexpr auto kDisk = storage::ReadDepth::kDisk;
     if (!point) {
-      const auto is_over = [&] { return request.IsOver(host.Now()); };
+      const auto is_over = [&] {
+        if (request.IsOver(host.Now())) return true;
+        if (!DiskWait::ShortWork::MayGoOn()) length = Length::kBrokenOff;
+        return length == Length::kBrokenOff;
+      };
       return AnswerRead(data, request.body, kDisk, &time, &response, is_over, &work_bytes);
     }
     const std::string key = storage::EncodeDataKey(point->shard_key, point->sort_key);
@@ -102,6 +111,7 @@ struct Replica::PoolRead {
   MonotonicTime began;
   ReadTime time;
   storage::Generation generation;
+  Length length = Length::kUnknown;
 
   Status status;
   std::optional<MonotonicTime> answered_at;
@@ -342,17 +352,27 @@ void Replica::AnswerInPool(Request request) {
 
 void Replica::AnswerInPool(const std::shared_ptr<PoolRead>& read) {
   ++reads_in_pool_;
-  read->began = host_->Now();
-  read->time = TimeOf(read->request, read->began);
-  read->generation = generation_;
+  if (read->length == PoolRead::Length::kUnknown) {
+    read->began = host_->Now();
+    read->time = TimeOf(read->request, read->began);
+    read->generation = generation_;
+  }
   InPool([data = data_, read, host = host_] { read->Run(*data, *host); },
-         [self = shared_from_this(), read] { self->OnReadInPool(read.get()); }, Pool::kRequests,
+         [self = shared_from_this(), read] { self->OnReadInPool(read); }, Pool::kRequests,
          read->request.requester.get());
 }
 
-void Replica::OnReadInPool(PoolRead* read) {
+void Replica::OnReadInPool(const std::shared_ptr<PoolRead>& read) {
   --reads_in_pool_;
   Request& request = read->request;
+  if (read->length == PoolRead::Length::kBrokenOff) {
+    // With the same data and time, it is as if it had only waited longer.
+    if (stopped_ || read->generation != generation_) {
+      return request.reply(NotPrimary(Effect::kNotApplied));
+    }
+    read->length = PoolRead::Length::kLong;
+    return AnswerInPool(read);
+  }
   if (read->status.ok() && read->time.is_behind) {
     if (read->point) request.body = wire::RequestOf(*read->point);
     return AwaitTime(std::move(request));

@@ -323,7 +323,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   struct PoolRead;
   void AnswerInPool(Request request);
   void AnswerInPool(const std::shared_ptr<PoolRead>& read);
-  void OnReadInPool(PoolRead* read);
+  void OnReadInPool(const std::shared_ptr<PoolRead>& read);
   [[nodiscard]] ReadTime TimeAt(MonotonicTime now);
   [[nodiscard]] ShardTime ReadClock(MonotonicTime now);
   [[nodiscard]] ReadTime TimeOf(const Request& read, MonotonicTime now);

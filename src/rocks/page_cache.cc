@@ -14,6 +14,7 @@
 #include <rocksdb/compression_type.h>
 
 #include "base/disk_wait.h"
+#include "rocks/read_breaker.h"
 
 namespace ringfort::rocks {
 namespace {
@@ -83,7 +84,11 @@ class PageCacheOnly::Table final : public rocksdb::FSRandomAccessFile {
     result->clear();
     PageCacheOnly* const scope = ScopeOfThread();
     if (scope != nullptr) return scope->Read(fd_, offset, {scratch, bytes}, result);
-    return ReadWaiting(offset, {scratch, bytes}, result);
+    ReadBreaker* const breaker = ReadBreaker::Current();
+    if (breaker != nullptr && !breaker->MayRead()) return rocksdb::IOStatus::Busy();
+    rocksdb::IOStatus status = ReadWaiting(offset, {scratch, bytes}, result);
+    if (breaker != nullptr) breaker->OnRead(UnpackedBytes(result->ToStringView()));
+    return status;
   }
 
   rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t bytes,
@@ -134,6 +139,8 @@ class PageCacheOnly::FileSystem final : public rocksdb::FileSystemWrapper {
                                         rocksdb::IODebugContext* /*context*/) override {
     file->reset();
     if (ScopeOfThread() != nullptr) return ScopeOfThread()->Miss();
+    ReadBreaker* const breaker = ReadBreaker::Current();
+    if (breaker != nullptr && !breaker->MayOpen()) return rocksdb::IOStatus::Busy();
     const auto fd = TEMP_FAILURE_RETRY(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     if (const int error = errno; fd < 0) return FileError(error, "opening " + path);
     *file = std::make_unique<Table>(static_cast<int>(fd), path);

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "rocks/insert_hints.h"
+#include "rocks/page_effort.h"
 #include "rocks/rocks_status.h"
 #include "storage/encoding.h"
 
@@ -144,9 +145,9 @@ bool RocksShard::DeleteFew(const Mutation& range, std::vector<Mutation>* batch,
   }
   RangeQuery query{.begin = range.key, .end = range.value};
   query.entries_max = kFewEntries;
-  const std::uint64_t steps_before = MemtableSteps();
+  const PageEffort effort(query, ReadDepth::kMemory);
   Result<RangePage> page = ReadPage(query, ReadDepth::kMemory, {});
-  *work += (MemtableSteps() - steps_before) * kWorkOfAStep;
+  *work += effort.steps() * kWorkOfAStep;
   if (!page.ok() || page->more) {
     *work += kFewWorkMax / 4;  // What it has read is not known.
     return false;

@@ -135,8 +135,6 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] Result<storage::RangePage> ReadPage(
       const storage::RangeQuery& query, storage::ReadDepth depth,
       std::unique_lock<std::mutex> until_viewed) const;
-  /// By the iterators of this thread, so far.
-  static std::uint64_t MemtableSteps();
   /// Whether a deleted range may hide many entries of a memtable, whose flush is not over yet. With
   /// state_mutex_.
   [[nodiscard]] bool HidesMany() const;

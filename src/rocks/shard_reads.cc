@@ -1,10 +1,11 @@
 // How a replica's data are read: one key, a range, all of them, or how much they are.
 #include <utility>
 
-#include <rocksdb/perf_context.h>
-
+#include "base/disk_wait.h"
 #include "rocks/checked_iterator.h"
 #include "rocks/page_cache.h"
+#include "rocks/page_effort.h"
+#include "rocks/read_breaker.h"
 #include "rocks/rocks_shard.h"
 #include "rocks/rocks_status.h"
 #include "storage/page_builder.h"
@@ -19,14 +20,6 @@ using storage::ReadDepth;
 /// Deleted or overwritten entries between two that a range read finds. More than overwriting alone
 /// makes: of one key, RocksDB passes over eight (max_sequential_skip_in_iterations), then seeks.
 constexpr std::uint64_t kSkippedInMemoryMax = 64;
-/// Deleted entries in all, of one page.
-constexpr std::uint64_t kSkippedOfAPageMax = 2'000;
-/// Steps through memtables, of one page: old versions of entries count, too. Each step back is a
-/// search from the top.
-constexpr std::uint64_t kStepsOfAPageMax = 20'000;
-constexpr std::uint64_t kStepsBackOfAPageMax = 4'000;
-/// In the pool it looks after so many whether somebody still waits: a few milliseconds.
-constexpr std::uint64_t kSkippedAtOnce = 10'000;
 
 /// Of the blocks for one key or page. To check and unpack more takes too long for a loop.
 constexpr std::size_t kPageCacheBytesMax = std::size_t{64} << 10;
@@ -50,24 +43,25 @@ std::size_t PageCacheBytes(const ShardPlace& place, ReadDepth depth) {
   return depth == ReadDepth::kPageCache && place.page_cache_reads ? kPageCacheBytesMax : 0;
 }
 
-Status TooManySteps() {
-  return {Code::kUnavailable, "many entries are deleted or overwritten (read in the pool)"};
-}
-
-/// Offers entries from where `iterator` stands, until `gives_up()`.
-void TakePage(CheckedIterator* iterator, const RangeQuery& query, bool may_go_on,
-              const auto& gives_up, auto on_entry, storage::PageBuilder* page) {
+/// Offers the entries of the range. An error only where it gives up.
+Status TakePage(CheckedIterator* iterator, const RangeQuery& query, PageEffort* effort,
+                auto on_entry, storage::PageBuilder* page) {
   const auto step = [&] { query.reverse ? iterator->Prev() : iterator->Next(); };
-  while (!gives_up()) {
-    while (may_go_on && iterator->paused() && !query.is_over()) {
+  ReadBreaker breaker(query.is_over);
+  query.reverse ? iterator->SeekToLast() : iterator->SeekToFirst();
+  while (true) {
+    const bool is_paused = effort->pauses() && iterator->paused();
+    if (breaker.has_broken() || effort->GivesUp(is_paused)) return effort->WhyGivenUp();
+    if (is_paused) {
       iterator->GoOn(query.reverse);
       if (iterator->Valid() && page->EndsWith(iterator->key().ToStringView())) step();
+      continue;
     }
-    if (!iterator->Valid()) return;
+    if (!iterator->Valid()) return Status::Ok();
     const std::string_view key = iterator->key().ToStringView();
     const std::string_view value = iterator->value().ToStringView();
     on_entry(key, value);
-    if (!page->Offer(key, value)) return;
+    if (!page->Offer(key, value)) return Status::Ok();
     step();
   }
 }
@@ -194,15 +188,14 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
                 "writes have to be finished or sorted first (read in the pool)");
 }
 
-std::uint64_t RocksShard::MemtableSteps() {
-  const rocksdb::PerfContext* counted = rocksdb::get_perf_context();
-  return counted->next_on_memtable_count + counted->prev_on_memtable_count;
-}
-
 Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
                                        std::unique_lock<std::mutex> until_viewed) const {
   if (query.end.has_value() && *query.end <= query.begin) return RangePage();
-  if (depth != ReadDepth::kDisk && HidesMany()) return TooManySteps();
+  PageEffort effort(query, depth);
+  if (HidesMany()) {
+    if (depth != ReadDepth::kDisk) return effort.WhyGivenUp();
+    DiskWait::ShortWork::End();  // RocksDB passes them all without a pause.
+  }
   const bool skips_runs = query.living_at && !query.reverse;
   std::optional<std::string> behind_run;
   if (skips_runs) behind_run = dead_runs_.EndOfRunAt(query.begin);
@@ -220,32 +213,18 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   const rocksdb::Slice lower(begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
-  const bool pauses = depth == ReadDepth::kDisk && query.is_over != nullptr;
-  if (pauses) options.max_skippable_internal_keys = kSkippedAtOnce;
+  if (effort.pauses()) options.max_skippable_internal_keys = PageEffort::kPassedAtOnce;
   options.iterate_lower_bound = &lower;
   if (query.end.has_value()) {
     upper = rocksdb::Slice(*query.end);
     options.iterate_upper_bound = &upper;
   }
-  const std::uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
-  const std::uint64_t skipped_before = skipped;
-  const std::uint64_t steps_before = MemtableSteps();
   CheckedIterator iterator(place_.db, place_.family, options, PageCacheBytes(place_, depth));
   storage::PageBuilder page(query, depth, time_);  // [expiry.scan-time]
   if (until_viewed) until_viewed.unlock();
-  query.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
-  const auto gives_up = [&] {
-    return depth != ReadDepth::kDisk &&
-           (skipped - skipped_before > kSkippedOfAPageMax ||
-            MemtableSteps() - steps_before >
-                (query.reverse ? kStepsBackOfAPageMax : kStepsOfAPageMax));
-  };
-  TakePage(&iterator, query, pauses, gives_up, on_entry, &page);
-  place_.tombstones_skipped->fetch_add(skipped - skipped_before, std::memory_order_relaxed);
-  if (gives_up()) return TooManySteps();
-  if (pauses && iterator.paused()) {
-    return Status(Code::kDeadlineExceeded, "nobody waits for the scan any more");
-  }
+  const Status taken = TakePage(&iterator, query, &effort, on_entry, &page);
+  place_.tombstones_skipped->fetch_add(effort.skipped(), std::memory_order_relaxed);
+  if (!taken.ok()) return taken;
   // Over damaged or uncached blocks an iterator just ends early: only its status tells
   // [snapshot.iterator-status].
   if (const rocksdb::Status status = iterator.Check(); !status.ok()) {
@@ -253,10 +232,10 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   }
   Result<RangePage> found = std::move(page).Finish();
   if (!found.ok()) return found;
-  found->passed_over += skipped - skipped_before;
+  found->passed_over += effort.skipped();
   // What a range hides is in no count but this one, which has the older versions of entries, too.
-  const std::uint64_t steps = MemtableSteps() - steps_before;
-  if (steps > found->entries.size() + found->passed_over + kSkippedOfAPageMax) {
+  const std::uint64_t steps = effort.steps();
+  if (steps > found->entries.size() + found->passed_over + PageEffort::kSkippedOnLoopMax) {
     found->passed_over = steps - found->entries.size();
   }
   if (search && found->passed_over >= kDeadRunMin) {

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "node/bootstrap.h"
-#include "server/disk_threads.h"
 
 namespace ringfort::server {
 namespace {
@@ -62,11 +61,8 @@ Status Server::OpenNode(ring::ClusterConfig config) {
     loops_.push_back(std::make_unique<net::EventLoop>());
   }
   OpenTraces();
-  const std::size_t disk_threads = flags_.disk_threads != 0
-                                       ? flags_.disk_threads
-                                       : DefaultDiskThreads(flags_.memory, descriptors_);
-  pool_ = std::make_unique<net::BlockingPool>(kPoolParallelism, "pool", disk_threads);
-  apply_pool_ = std::make_unique<net::BlockingPool>(kApplyParallelism, "apply", disk_threads);
+  pool_ = std::make_unique<net::BlockingPool>(kPoolParallelism, "pool", disk_threads_);
+  apply_pool_ = std::make_unique<net::BlockingPool>(kApplyParallelism, "apply", disk_threads_);
   chunk_pool_ = std::make_unique<net::BlockingPool>(1, "chunks");
   shard_pool_ = std::make_unique<net::BlockingPool>(1, "whole-shards");
   node::NodeServices services;

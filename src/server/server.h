@@ -136,6 +136,7 @@ class Server final : private net::RequestHandler {
   /// Read on RocksDB's threads, too.
   std::atomic<bool> has_started_{false};
   DescriptorBudget descriptors_;
+  std::size_t disk_threads_ = 0;
   // In the order in which they are built; taken apart by the destructor in its own.
   std::unique_ptr<DataDir> dir_;
   /// As of the start.

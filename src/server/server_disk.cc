@@ -12,6 +12,7 @@
 #include "ringfort/version.h"
 #include "server/config.h"
 #include "server/config_drift.h"
+#include "server/disk_threads.h"
 #include "server/join.h"
 #include "server/joining_listener.h"
 #include "server/log_lines.h"
@@ -148,6 +149,9 @@ Status Server::OpenDir(const std::string& cluster_name) {
                                .http = http_listen_.empty() ? 0 : kHttpDescriptors});
   if (!descriptors.ok()) return descriptors.status();
   descriptors_ = *descriptors;
+  const auto disk_threads = DiskThreads(flags_.disk_threads, flags_.memory, descriptors_);
+  if (!disk_threads.ok()) return disk_threads.status();
+  disk_threads_ = *disk_threads;
   // Before anything is written, so that a second start by mistake leaves no trace. The listener
   // takes the port for good, later.
   if (Status status = net::CheckListen(listen_); !status.ok()) return status;

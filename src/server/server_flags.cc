@@ -136,9 +136,11 @@ DEFINE_bool(
     page_cache_reads, true,
     "a read that misses the block cache tries the kernel's page cache before it goes to another "
     "thread. Give false where a filter of system calls kills for cachestat(2)");
-DEFINE_uint32(disk_threads, 0,
-              "so many gets (at least 4) may wait for a slow disk at once, and as many shards with "
-              "writes that read; 2 to 256. 0: 32, or fewer with little memory or few descriptors");
+DEFINE_uint32(
+    disk_threads, 0,
+    "so many reads (at least 4) may wait for a slow disk at once, and as many shards with "
+    "writes that read; 2 to 256. Each read holds its answer, beside --memory_mb. 0: 32, or fewer "
+    "with little memory or few descriptors");
 DEFINE_uint32(write_buffer_mb, 0,
               "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256. Less "
               "makes the start after a crash faster, and writes slower");

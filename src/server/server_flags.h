@@ -65,7 +65,7 @@ struct ServerFlags {
   wal::Durability durability = wal::Durability::kSynced;
   bool lease_reads = true;
   bool page_cache_reads = true;
-  /// 0: DefaultDiskThreads.
+  /// 0: as DiskThreads finds room.
   std::size_t disk_threads = 0;
   int io_threads = 1;
   /// The processor of each event loop; empty: the kernel chooses.

@@ -115,6 +115,7 @@ monitor::Figures Server::Figures() const {
           .log_entries = written.entries,
           .log_bytes_written = written.bytes,
           .loop_delays = loop_delay_->Read(),
+          .pools = {{"requests", pool_->Load()}, {"applies", apply_pool_->Load()}},
           .process = monitor::ReadProcess(),
           .memory = std::move(memory),
           .log_holders = std::move(log_holders),

@@ -194,14 +194,14 @@ class BenchTest(unittest.TestCase):
         """[node.disk-threads]"""
         keys = "--keys=6000", "--value_bytes=4000"
         with SlowDiskCluster(flags="--cache_mb=4 --write_buffer_mb=8 --disk_threads=8", read_us=20_000, shards=16) as cluster:
-            def ThreadsAfter(pool, *load):
-                cluster.BenchWithoutErrors(*load, "--phase=run", "--outstanding=32", "--seconds=600ms", "--warmup=1ms", "--timeout=30s")
+            def ThreadsAfter(pool, *load, outstanding=32):
+                cluster.BenchWithoutErrors(*load, "--phase=run", f"--outstanding={outstanding}", "--seconds=600ms", "--warmup=1ms", "--timeout=30s")
                 return [path.read_text().strip() for path in pathlib.Path(f"/proc/{cluster.Pids()[0]}/task").glob("*/comm")].count(pool)
 
             for load in ("get", *keys), ("scan", *keys, "--prefix=scan/"):
                 cluster.Bench(*load, "--phase=load", "--timeout=30s")
-            self.assertEqual(ThreadsAfter("pool", "scan", *keys, "--prefix=scan/"), 4)
-            self.assertEqual(ThreadsAfter("pool", "get", *keys), 8)
+            self.assertEqual(ThreadsAfter("pool", "get", *keys, outstanding=3), 4 + 3)
+            self.assertEqual(ThreadsAfter("pool", "scan", *keys, "--prefix=scan/"), 8)
             self.assertEqual(ThreadsAfter("apply", "put", "--keep_ttl", *keys), 8)
 
     def test_script(self):

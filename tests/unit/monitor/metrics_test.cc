@@ -104,6 +104,12 @@ Figures SomeFigures() {
   figures.store.emplace_back("block-cache-usage", 9);
   figures.memory.emplace_back("cache", 9);
   figures.log_holders.push_back(5);
+  figures.pools = {{"applies",
+                    {.threads_max = 32,
+                     .queued = 7,
+                     .running = 2,
+                     .waiting = 30,
+                     .mean_wait = std::chrono::milliseconds(1)}}};
   figures.files_by_level = {3, 1};
   return figures;
 }
@@ -137,6 +143,13 @@ TEST(Metrics, ThePageListsThemAll) {
     }
   }
   EXPECT_EQ(listed, told) << "src/monitor/metrics.md and src/monitor/metrics.cc differ";
+}
+
+TEST(Metrics, ShowWhatAPoolWaitsFor) {
+  const std::string text = Text(/*by_shard=*/false);
+  EXPECT_TRUE(HasLine(text, R"(ringfort_pool_tasks{pool="applies",state="queued"} 7)"));
+  EXPECT_TRUE(HasLine(text, R"(ringfort_pool_tasks{pool="applies",state="waiting"} 30)"));
+  EXPECT_TRUE(HasLine(text, R"(ringfort_pool_disk_wait_seconds{pool="applies"} 0.001)"));
 }
 
 // Grafana shows nothing, without a word, where a name has changed.

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "base/disk_wait.h"
+#include "net/clocks.h"
 #include "tests/unit/net/loopback.h"
 
 namespace ringfort::net {
@@ -43,26 +44,28 @@ class GrowingPool : public testing::Test {
  protected:
   ~GrowingPool() override { may_end_.count_down(); }
 
-  /// One task reads so often, and each read takes so long.
-  void Read(int times, Duration each) {
-    pool_.Post([this, times, each] {
-      const DiskWait::ShortWork is_short;
-      for (int i = 0; i < times; ++i) {
-        const DiskWait wait;
-        std::this_thread::sleep_for(each);
-      }
-      arrived_.Put(true);
-    });
-    arrived_.Next();
+  /// So many tasks, one after the other. The first read of each takes so long, the others no time.
+  void Read(int tasks, Duration first, int others = 0) {
+    for (int task = 0; task < tasks; ++task) {
+      pool_.Post([this, first, others, access = access_] {
+        const DiskWait::ShortWork is_short(access);
+        for (int i = 0; i <= others; ++i) {
+          const DiskWait wait;
+          if (i == 0) std::this_thread::sleep_for(first);
+        }
+        arrived_.Put(true);
+      });
+      arrived_.Next();
+    }
   }
   void ReadSlowly() { Read(50, std::chrono::milliseconds(1)); }
 
   /// Of four tasks that wait for the disk until the test ends.
   void ExpectToBegin(int count, bool are_short) {
     for (int i = 0; i < 4; ++i) {
-      pool_.Post([this, are_short] {
+      pool_.Post([this, are_short, access = access_] {
         std::optional<DiskWait::ShortWork> work;
-        if (are_short) work.emplace();
+        if (are_short) work.emplace(access);
         const DiskWait wait;
         arrived_.Put(true);
         may_end_.wait();
@@ -73,7 +76,18 @@ class GrowingPool : public testing::Test {
     EXPECT_TRUE(arrived_.empty());
   }
 
+  /// Whether it came to its end.
+  static bool ComputeLong() {
+    if (!DiskWait::ShortWork::MayGoOn()) return false;
+    const Duration until = ThreadCpuTime() + std::chrono::milliseconds(10);
+    while (ThreadCpuTime() < until) {
+    }
+    return DiskWait::ShortWork::MayGoOn();
+  }
+
+  DiskWait::Access access_ = DiskWait::Access::kLookup;
   Mailbox<bool> arrived_;
+  std::latch second_began_{1};
   std::latch may_end_{1};
   BlockingPool pool_{/*parallelism=*/1, "pool", /*threads_max=*/3};
 };
@@ -81,6 +95,10 @@ class GrowingPool : public testing::Test {
 TEST_F(GrowingPool, FillsASlowDiskUpToItsBound) {
   ReadSlowly();
   ExpectToBegin(3, /*are_short=*/true);
+  const PoolLoad load = pool_.Load();
+  EXPECT_EQ(load.queued, 1U);
+  EXPECT_EQ(load.running, 0U);
+  EXPECT_EQ(load.waiting, 3U);
 }
 
 TEST_F(GrowingPool, GivesItsNewThreadsToNoOtherWork) {
@@ -97,6 +115,52 @@ TEST_F(GrowingPool, MakesNoRoomWhenReadsAreQuickAgain) {
   ReadSlowly();
   Read(1000, Duration(0));
   ExpectToBegin(1, /*are_short=*/true);
+}
+
+TEST_F(GrowingPool, MakesRoomForSlowLookupsBesideQuickScans) {
+  ReadSlowly();
+  access_ = DiskWait::Access::kScan;
+  Read(1000, Duration(0));
+  access_ = DiskWait::Access::kLookup;
+  ExpectToBegin(3, /*are_short=*/true);
+}
+
+TEST_F(GrowingPool, IsNotMisledByWhatWasReadAhead) {
+  access_ = DiskWait::Access::kScan;
+  Read(50, std::chrono::milliseconds(2), /*others=*/200);
+  ExpectToBegin(3, /*are_short=*/true);
+}
+
+TEST_F(GrowingPool, LongWorkKeepsItsPlaceAndMakesNoMoreRoom) {
+  ReadSlowly();
+  pool_.Post([this] {
+    const DiskWait::ShortWork is_short;
+    arrived_.Put(ComputeLong());
+    const DiskWait wait;
+    may_end_.wait();
+  });
+  EXPECT_EQ(arrived_.Next(), true);
+  ExpectToBegin(0, /*are_short=*/true);
+}
+
+TEST_F(GrowingPool, LongWorkEndsWhereAnotherHasTakenItsPlace) {
+  ReadSlowly();
+  pool_.Post([this] {
+    const DiskWait::ShortWork is_short;
+    EXPECT_TRUE(DiskWait::ShortWork::MayGoOn());
+    {
+      const DiskWait wait;
+      second_began_.wait();
+      std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    }
+    EXPECT_TRUE(DiskWait::ShortWork::MayGoOn()) << "to wait is not to compute";
+    arrived_.Put(ComputeLong());
+  });
+  pool_.Post([this] {
+    second_began_.count_down();
+    may_end_.wait();
+  });
+  EXPECT_EQ(arrived_.Next(), false);
 }
 
 }  // namespace

@@ -169,5 +169,36 @@ TEST_F(LongRun, OfDeletedEntriesIsLeftWhenNobodyWaits) {
   }
 }
 
+// The run: 5,000 values of 256 KiB are deleted. One step of the iterator reads them all.
+TEST_F(LongRun, OfFewLargeValuesIsLeftToo) {
+  WriteTable(0, 600);
+  for (int i = 1; i < 599; ++i) Apply({{storage::Mutation::Kind::kDelete, KeyOf(i), ""}});
+  storage::RangeQuery query{.begin = KeyOf(0), .end = KeyOf(600)};
+  query.is_over = [] { return true; };
+  for (const bool reverse : {false, true}) {
+    query.reverse = reverse;
+    EXPECT_EQ(data_->Range(query, Depth::kDisk).status().code(), Code::kDeadlineExceeded);
+  }
+  query.is_over = [] { return false; };
+  EXPECT_EQ(data_->Range(query, Depth::kDisk).value().entries.size(), 2U);
+}
+
+// The run: all entries but each thousandth are deleted. One page passes ten million.
+TEST_F(LongRun, IsLeftAlsoWhereLivingEntriesDivideIt) {
+  std::vector<storage::Mutation> mutations;
+  for (int i = 100'000; i < 130'000; ++i) {
+    using Kind = storage::Mutation::Kind;
+    mutations.push_back({i % 1000 == 0 ? Kind::kPut : Kind::kDelete, KeyOf(i), "v"});
+  }
+  Apply(mutations);
+  for (const bool reverse : {false, true}) {
+    storage::RangeQuery query{.begin = KeyOf(100'000), .end = KeyOf(130'000), .reverse = reverse};
+    query.is_over = [] { return true; };
+    EXPECT_EQ(data_->Range(query, Depth::kDisk).status().code(), Code::kDeadlineExceeded);
+    query.is_over = [] { return false; };
+    EXPECT_EQ(data_->Range(query, Depth::kDisk).value().entries.size(), 30U);
+  }
+}
+
 }  // namespace
 }  // namespace ringfort::rocks

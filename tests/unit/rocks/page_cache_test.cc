@@ -1,5 +1,6 @@
 // What a loop reads of the tables' files, and what it leaves to the pool [node.loop-reads].
 #include <gtest/gtest.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include <fcntl.h>
 #include <sys/resource.h>
@@ -15,8 +16,10 @@
 #include <rocksdb/iostats_context.h>
 
 #include "base/disk_wait.h"
+#include "rocks/read_breaker.h"
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
+#include "tests/unit/base/some_disk_listener.h"
 #include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
@@ -95,11 +98,7 @@ TEST_F(ColdTables, AreNotOpenedOnALoop) {
 
 // [node.disk-threads]
 TEST_F(ColdTables, TellOnlyOfSmallReads) {
-  struct : DiskWait::Listener {
-    void OnWaitBegins() override { calls += '('; }
-    void OnWaitEnds() override { calls += ')'; }
-    std::string calls;
-  } listener;
+  SomeDiskListener listener;
   Open();
   const std::string path = WriteTable({{.key = KeyOf("a"), .value = "1"}});
   std::unique_ptr<rocksdb::FSRandomAccessFile> file;
@@ -109,8 +108,23 @@ TEST_F(ColdTables, TellOnlyOfSmallReads) {
     std::string buffer(kib << 10, '\0');
     rocksdb::Slice read;
     EXPECT_TRUE(file->Read(0, buffer.size(), {}, &read, buffer.data(), nullptr).ok());
-    EXPECT_EQ(listener.calls, "()");
+    EXPECT_EQ(listener.waits, "()");
   }
+}
+
+TEST_F(ColdTables, AreOpenedWholeOrNotAtAll) {
+  Open();
+  const std::string path = WriteTable({{.key = KeyOf("a"), .value = "1"}});
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(Options().file_system);
+  rocksdb::Options options;
+  options.env = env.get();
+  const std::function<bool()> is_over = [] { return true; };
+  ReadBreaker breaker(is_over);
+  breaker.OnRead((1 << 20) - 1);  // It is due to ask after the first read.
+  EXPECT_TRUE(rocksdb::SstFileReader(options).Open(path).ok());
+  EXPECT_FALSE(breaker.has_broken());
+  EXPECT_FALSE(rocksdb::SstFileReader(options).Open(path).ok());
+  EXPECT_TRUE(breaker.has_broken());
 }
 
 class PageCache : public ColdTables {

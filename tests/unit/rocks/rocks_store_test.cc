@@ -18,6 +18,7 @@
 #include <sys/resource.h>
 
 #include "base/check.h"
+#include "tests/unit/base/some_disk_listener.h"
 #include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
@@ -463,6 +464,17 @@ TEST_F(EmptiedAsARange, ManyEntriesAreFlushedAwayAndNeverWalkedInMemory) {
   ASSERT_TRUE(page.ok()) << page.status().ToString();
   EXPECT_EQ(page->passed_over, 0U);
   EXPECT_EQ(data_->flushed_applied().value(), At(2));
+}
+
+// [node.disk-threads]
+TEST_F(EmptiedAsARange, ManyEntriesAreNoShortWork) {
+  FillAndEmpty(100'000);
+  SomeDiskListener pool;
+  const DiskWait::ShortWork is_short;
+  ASSERT_TRUE(data_->Range({.begin = "a", .end = "b"}, ReadDepth::kDisk).ok());
+  if (data_->flushed_applied().value() > At(0)) GTEST_SKIP() << "they were flushed away too soon";
+  { const DiskWait wait; }
+  EXPECT_EQ(pool.waits, "");
 }
 
 TEST_F(EmptiedAsARange, AgainAndAgainMakesNoStormOfFlushes) {

@@ -105,13 +105,19 @@ TEST(MemoryShares, WhatIsGivenHoldsAndLeavesRoomForClients) {
 // [node.disk-threads]
 TEST(DiskThreads, AreFewWithLittleMemoryOrFewDescriptors) {
   const auto threads = [](std::uint64_t memory_mb, std::uint64_t tables) {
-    return DefaultDiskThreads(DivideMemory(memory_mb << 20, 0, 0).value(), {.tables = tables});
+    return DiskThreads(0, DivideMemory(memory_mb << 20, 0, 0).value(), {.tables = tables}).value();
   };
   EXPECT_EQ(threads(128, 10'000), 2U);
   EXPECT_EQ(threads(1024, 10'000), 7U);
   EXPECT_EQ(threads(4096, 10'000), 32U);
   EXPECT_EQ(threads(65'536, 10'000), 32U);
   EXPECT_EQ(threads(65'536, 64), 2U);
+}
+
+TEST(DiskThreads, ThatAreGivenNeedTheirDescriptors) {
+  EXPECT_EQ(DiskThreads(10, {}, {.tables = 320}).value(), 10U);
+  EXPECT_THAT(DiskThreads(11, {}, {.tables = 320}).status().message(),
+              testing::HasSubstr("give at most 10"));
 }
 
 }  // namespace
