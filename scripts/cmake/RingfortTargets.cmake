@@ -116,18 +116,31 @@ function(ringfort_test_program name)
   set_property(GLOBAL APPEND PROPERTY RINGFORT_TEST_PROGRAMS ${name})
 endfunction()
 
-# ringfort_schedule(COMPUTES|WAITS|TIMED TEST...): what may run beside these tests. scripts/test gives ctest two slots
-# for each processor (decision 0048).
+# Before the command of a test that FILLS. Not the lowest priority: on a busy machine it has to end, too.
+set(RINGFORT_FILLER nice -n 5)
+
+# ringfort_schedule(COMPUTES|WAITS|TIMED|FILLS TEST...): what may run beside these tests. scripts/test gives ctest five
+# slots for two processors (decision 0048).
 #   COMPUTES  keeps a processor busy, and takes two slots
 #   WAITS     mostly waits for processes, and takes one; under a sanitizer those need the whole machine
 #   TIMED     has a tight bound in time, and runs alone
+#   FILLS     computes without a real clock, in the time that the others leave: in the fifth slot
 function(ringfort_schedule kind)
-  if(kind STREQUAL "COMPUTES")
+  if(kind STREQUAL "FILLS" AND NOT RINGFORT_SANITIZE)
+    cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
+    foreach(test IN LISTS ARGN)
+      get_property(last GLOBAL PROPERTY RINGFORT_LAST_FILLER_SLOT)
+      math(EXPR slot "(${last} + 1) % ((${processors} + 1) / 2)")
+      set_property(GLOBAL PROPERTY RINGFORT_LAST_FILLER_SLOT ${slot})
+      # By its cost it is the first to get a free slot.
+      set_tests_properties(${test} PROPERTIES RESOURCE_LOCK filler_${slot} COST 1000)
+    endforeach()
+  elseif(kind MATCHES "^(COMPUTES|FILLS)$")
     set_tests_properties(${ARGN} PROPERTIES PROCESSORS 2)
   elseif(kind STREQUAL "TIMED" OR (kind STREQUAL "WAITS" AND RINGFORT_SANITIZE))
     set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL TRUE)
   elseif(NOT kind STREQUAL "WAITS")
-    message(FATAL_ERROR "${ARGN}: a test COMPUTES, WAITS or is TIMED, not ${kind}")
+    message(FATAL_ERROR "${ARGN}: a test COMPUTES, WAITS, FILLS or is TIMED, not ${kind}")
   endif()
 endfunction()
 
@@ -140,23 +153,26 @@ endfunction()
 function(ringfort_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT;PARTS;SCHEDULE" "SOURCES;LINKS;LABELS;TIMED_CASES" ${ARGN})
   ringfort_test_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS})
-  set(filter)
+  set(command $<TARGET_FILE:${name}>)
+  if(ARG_SCHEDULE STREQUAL "FILLS")
+    list(PREPEND command ${RINGFORT_FILLER})
+  endif()
   if(ARG_TIMED_CASES)
     list(TRANSFORM ARG_TIMED_CASES PREPEND "*.")
     list(JOIN ARG_TIMED_CASES ":" timed)
-    set(filter --gtest_filter=-${timed})
+    list(APPEND command --gtest_filter=-${timed})
   endif()
   if(ARG_PARTS)
     set(tests)
     foreach(part RANGE 1 ${ARG_PARTS})
       math(EXPR index "${part} - 1")
-      add_test(NAME ${name}_${part} COMMAND ${name} ${filter})
+      add_test(NAME ${name}_${part} COMMAND ${command})
       set_tests_properties(${name}_${part} PROPERTIES
         ENVIRONMENT "GTEST_TOTAL_SHARDS=${ARG_PARTS};GTEST_SHARD_INDEX=${index}")
       list(APPEND tests ${name}_${part})
     endforeach()
   else()
-    add_test(NAME ${name} COMMAND ${name} ${filter})
+    add_test(NAME ${name} COMMAND ${command})
     set(tests ${name})
   endif()
   if(NOT ARG_SCHEDULE)

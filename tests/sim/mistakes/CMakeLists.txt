@@ -57,10 +57,10 @@ foreach(patch IN LISTS patches)
   target_link_options(ringfort-sim-${name} PRIVATE -Wl,--strip-debug)
   list(APPEND simulators ringfort-sim-${name})
   add_test(NAME sim_mistake_${name}
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/hunt.py
+    COMMAND ${RINGFORT_FILLER} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/hunt.py
       --bin=${PROJECT_BINARY_DIR}/bin ${name})
   set_tests_properties(sim_mistake_${name} PROPERTIES LABELS "sim;mistakes" TIMEOUT 300)
-  ringfort_schedule(COMPUTES sim_mistake_${name})
+  ringfort_schedule(FILLS sim_mistake_${name})
 endforeach()
 ringfort_share_headers(TARGETS ${simulators} HEADERS ${RINGFORT_STANDARD_HEADERS} ${PROJECT_SOURCE_DIR}/src/node/node.h)
 
