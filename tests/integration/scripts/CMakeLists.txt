@@ -8,8 +8,10 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME readme_tour
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/readme_tour_test.py ${PROJECT_SOURCE_DIR})
-  add_test(NAME bench_script
+  add_test(NAME bench_program
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR} BenchTest)
+  add_test(NAME bench_script
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR} ScriptTest)
   add_test(NAME bench_script_timed
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py ${PROJECT_SOURCE_DIR} TimedTest)
   add_test(NAME on_a_terminal
@@ -21,11 +23,11 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tools_test.py ${PROJECT_SOURCE_DIR} ${python_package})
   add_test(NAME quickstart COMMAND ${PROJECT_SOURCE_DIR}/scripts/quickstart)
   # Those of cluster-configs/local-3.textproto.
-  set(on_fixed_ports bench_script bench_script_timed on_a_terminal readme_tour quickstart tools_on_a_cluster)
+  set(on_fixed_ports bench_program bench_script bench_script_timed on_a_terminal readme_tour quickstart tools_on_a_cluster)
   set_tests_properties(${on_fixed_ports} PROPERTIES RESOURCE_LOCK fixed_ports)
   set_tests_properties(${on_fixed_ports} build_script cluster_script PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
   ringfort_schedule(WAITS ${on_fixed_ports} cluster_script)
-  ringfort_schedule(COMPUTES bench_script)
+  ringfort_schedule(COMPUTES bench_program bench_script)
   ringfort_schedule(TIMED bench_script_timed)
 endif()

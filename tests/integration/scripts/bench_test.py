@@ -165,6 +165,10 @@ class BenchTest(unittest.TestCase):
                     cluster.Bench(*words)
                 self.assertIn(why, failed.exception.stderr)
 
+
+class ScriptTest(unittest.TestCase):
+    """Of the scripts that measure."""
+
     def test_a_frozen_client_was_at_work(self):
         with Cluster(shards=4, secure=True) as cluster, floods.Frozen(cluster, cluster.Client("greedy"), "get"):
             pass  # It raises where the load has ended by itself.
