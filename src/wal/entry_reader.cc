@@ -57,8 +57,7 @@ Result<std::vector<raft::Entry>> ReadEntries(ShardId shard,
                           std::to_string(shard.value()) +
                           " should be there (let the node be replaced from its peers)");
       }
-      entries.push_back(
-          {record->term, record->index, record->kind, SharedBytes(std::string(record->payload))});
+      entries.push_back({record->term, record->index, record->kind, SharedBytes(record->payload)});
     }
     first += length;
   }

@@ -210,6 +210,7 @@ Status LogState::Apply(const Record& record, std::uint64_t segment, std::uint64_
     return Status::Ok();
   }
   ShardLog& shard = shards_[record.shard];
+  if (shard.IsExtendedBy(record)) return shard.Apply(record, segment, offset);
   const std::optional<std::uint64_t> before = shard.oldest_segment();
   Status status = shard.Apply(record, segment, offset);
   MoveHolder(record.shard, before, shard.oldest_segment());

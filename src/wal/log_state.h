@@ -2,12 +2,12 @@
 // by applying records in the order of the log; recovery and the writer both do it this way.
 #pragma once
 
+#include <boost/unordered/unordered_map.hpp>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
 #include <set>
-#include <unordered_map>
 #include <vector>
 
 #include "base/ids.h"
@@ -42,6 +42,10 @@ class ShardLog {
 
   /// Whether all of first..last is there to be read.
   [[nodiscard]] bool Holds(LogIndex first, LogIndex last) const;
+  /// Whether the record is an entry behind others: oldest_segment() then stays as it is.
+  [[nodiscard]] bool IsExtendedBy(const Record& record) const {
+    return record.type == RecordType::kEntry && record.index > last_ && !segments_.empty();
+  }
   /// Of an entry that Holds.
   [[nodiscard]] EntryPosition Position(LogIndex index) const;
   [[nodiscard]] Term TermOf(LogIndex index) const;
@@ -116,7 +120,8 @@ class LogState {
   void MoveHolder(ShardId shard, std::optional<std::uint64_t> from,
                   std::optional<std::uint64_t> to);
 
-  std::unordered_map<ShardId, ShardLog> shards_;
+  /// Searched for each record. The standard's map would take a division for that.
+  boost::unordered_map<ShardId, ShardLog, std::hash<ShardId>> shards_;
   /// Segment -> the shards whose oldest entry lies in it. No empty sets.
   std::map<std::uint64_t, std::set<ShardId>> holders_;
 };
