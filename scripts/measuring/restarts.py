@@ -20,12 +20,13 @@ def Start(cluster, programs, keys):
     elected = time.monotonic()
     # So many random keys miss one of 64 shards less than once in 100,000 times.
     cluster.BenchWithoutErrors("get", *keys, "--phase=run", "--outstanding=1024", "--warmup=1ms", "--seconds=100ms", "--timeout=2m")
-    return {"primaries_s": elected - start, "serving_s": time.monotonic() - start}
+    serving = time.monotonic()
+    cluster.Ctl("status", "--wait=10m")  # The followers have replayed, too.
+    return {"primaries_s": elected - start, "serving_s": serving - start, "healthy_s": time.monotonic() - start}
 
 
 def Put(cluster, keys, puts):
-    """At full load, once the followers have replayed, too."""
-    cluster.Ctl("status", "--wait=10m")
+    """At full load."""
     while puts > 0:
         puts -= cluster.Bench("put", *keys, "--outstanding=1024", "--seconds=1s", f"--seed={random.getrandbits(31)}")["answered"]
 

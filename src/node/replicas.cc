@@ -64,6 +64,7 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
   };
   services.count_places = [this](ShardId shard) { return map_->CountPlaces(shard); };
 
+  services.awaited_replays = awaited_replays_;
   services.take_snapshot_slot = [this] { return snapshot_slots_.Take(); };
   services.take_snapshot_bytes = [this](std::size_t bytes) {
     snapshot_bytes_sent_.fetch_add(bytes, std::memory_order_relaxed);

@@ -141,6 +141,7 @@ class Replicas {
   UnusedData unused_;
   DamageWatch damage_;
   replica::SnapshotRateLimiter snapshot_rate_limiter_;
+  replica::AwaitedReplays awaited_replays_;
   replica::SnapshotSlots snapshot_slots_;
 
   /// Until Run.

@@ -109,6 +109,7 @@ class ShardLoop final : public replica::Host {
         on_other_epoch = [](ShardId, NodeId, std::uint64_t, std::uint64_t) {};
     /// See replica::Host. Thread-safe.
     std::function<std::uint64_t()> draw_secret = nullptr;
+    replica::AwaitedReplays awaited_replays = {};
     /// Whether the cluster map has the shard on that node, or on its way there. Thread-safe.
     std::function<bool(ShardId, NodeId)> is_placed_on = [](ShardId, NodeId) { return true; };
     std::function<std::size_t(ShardId)> count_places = [](ShardId) { return SIZE_MAX; };
@@ -241,6 +242,9 @@ class ShardLoop final : public replica::Host {
     services_.on_damaged(replica.shard());
   }
   std::shared_ptr<const void> TakeRepairSlot() override { return services_.take_repair_slot(); }
+  [[nodiscard]] const replica::AwaitedReplays& awaited_replays() const override {
+    return services_.awaited_replays;
+  }
   void DropRepaired(storage::ShardStore::Name name,
                     std::weak_ptr<storage::ShardData> readers) override {
     services_.drop_repaired(name, std::move(readers));

@@ -125,6 +125,13 @@ void Raft::StartPreVote(MonotonicTime now) {
   if (ElectionWon()) StartElection(now, ReplicaId());
 }
 
+bool Raft::RepeatPreVoteAt(MonotonicTime when) {
+  if (role_ != Role::kPreCandidate) return false;
+  campaign_.attempts = 0;
+  campaign_.next_at = when;
+  return true;
+}
+
 void Raft::StartElection(MonotonicTime now, ReplicaId transfer_from) {
   campaign_.attempts = campaign_.attempts > 0
                            ? campaign_.attempts - 1

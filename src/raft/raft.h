@@ -164,6 +164,8 @@ class Raft {
   /// takes all members for connected: call OnProcessDown for every member known to be gone when the
   /// replica becomes primary.
   void OnProcessDown(ReplicaId member);
+  /// The next pre-vote begins then, with the pauses of a first one. False: none is under way.
+  bool RepeatPreVoteAt(MonotonicTime when);
   /// This node may not lead (its disk is stalled): steps down if primary.
   void StepDown(MonotonicTime now);
   /// The replica, or its node, promised not to elect another before `until`: to that primary in
@@ -232,6 +234,10 @@ class Raft {
   /// It has yet to apply committed entries that its log had at its start [log.replay]. Never of a
   /// damaged one, which may not be able to.
   [[nodiscard]] bool IsReplaying() const;
+  /// More than a backlog of such entries is left, committed or not.
+  [[nodiscard]] bool HasLongReplay() const {
+    return applied_ + kBacklogEntriesMax < last_at_start_ && !damaged_;
+  }
   [[nodiscard]] bool WasLoggedBeforeStart(LogIndex index) const { return index <= last_at_start_; }
   /// The term in which this follower follows a primary [liveness.follow]: term synced, and the
   /// primary told.

@@ -222,6 +222,7 @@ void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, 
         if (work->applied.status().code() == Code::kCorruption) {
           work->applied = machine_->Apply(work->entries, /*may_wait=*/true);
         }
+        work->entries.clear();  // Not on the loop.
       },
       [this, self = shared_from_this(), work] {
         applying_in_pool_ = false;

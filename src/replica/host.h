@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "env/loop.h"
+#include "replica/awaited_replays.h"
 #include "replica/request_times.h"
 #include "replica/shard_clock.h"
 #include "ringfort/peer.pb.h"
@@ -95,6 +96,8 @@ class Shares {
   /// The turn to be repaired, which one replica of a node has at a time, until it is let go of;
   /// null: another has it.
   virtual std::shared_ptr<const void> TakeRepairSlot() = 0;
+  /// Thread-safe.
+  [[nodiscard]] virtual const AwaitedReplays& awaited_replays() const = 0;
   /// 64 random bits that nobody can guess. Thread-safe.
   virtual std::uint64_t DrawSecret() = 0;
 };

@@ -50,6 +50,8 @@ Replica::Replica(ReplicaOptions options, ShardId shard, ReplicaId self,
   cell_->PublishReplica(self);
   if (const Status damage = data_->damage(); !damage.ok()) NoteDamage(damage);
   RF_CHECK(machine_ != nullptr || !damage_.empty());
+  data_->ExpectReplay(raft_.log().last_index());
+  PublishReplay();
 }
 
 NodeId Replica::NodeOf(ReplicaId id) const {
@@ -119,8 +121,11 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
   }
   if (!IsGenuine(message.from, from)) return;
   NoteUnknownReplica(message.from, from.node);
+  if (YieldsElection(message, now)) return;
   const LogIndex members_before = raft_.members().index;
   raft_.Step(now, message);
+  // Not only in its turn: the next message may be a pre-vote for another replica.
+  if (std::holds_alternative<raft::VoteReply>(message.body)) PublishReplay();
   // A primary may have sent the entry that removes it, and leads until that is committed.
   if (raft_.members().index != members_before) NoteUnknownReplica(message.from, from.node);
   if (writes_.has_traced()) NoteFollowers(now);
@@ -196,6 +201,7 @@ void Replica::OnUnlisted(NodeId node, Term term, MonotonicTime now) {
 
 void Replica::OnNodeConnected(NodeId node, MonotonicTime now) {
   raft_.OnConnected(now, ReplicaOn(node));
+  if (replay_.awaited != nullptr) RepeatPreVoteAt(now, now);  // The others leave it time.
   if (const auto sender = senders_.find(ReplicaOn(node)); sender != senders_.end()) {
     sender->second->OnConnected();
   }
@@ -264,6 +270,7 @@ MonotonicTime Replica::ReadyPass(MonotonicTime now, Effects* effects) {
     PublishRole(now);
     PublishFollows();
   } while (raft_.HasReady());
+  PublishReplay();
   FinishReads(now);
   FinishBoundedReads(now);
   const MonotonicTime end = host_->Now();

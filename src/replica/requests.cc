@@ -39,6 +39,7 @@ void Replica::FailPending() {
 
 void Replica::Stop() {
   stopped_ = true;
+  PublishReplay();
   FailPending();
   writes_.RefuseHeld([this](const Request&) { return NotPrimary(Effect::kNotApplied); });
   for (const Request& write : writes_.TakeUnproposed()) {

@@ -27,9 +27,11 @@ void Drainer::Wake(Member* member) {
 void Drainer::Remove(Member* member) {
   std::unique_lock lock(mutex_);
   std::erase(queue_, member);
+  due_.erase(member);
   changed_.wait(lock, [&] { return served_ != member; });
   std::erase(queue_, member);  // Its last piece may have asked for more.
   later_.erase(member);
+  due_.erase(member);
 }
 
 void Drainer::Run(const std::stop_token& stop) {
@@ -38,11 +40,12 @@ void Drainer::Run(const std::stop_token& stop) {
   std::chrono::steady_clock::time_point retry_at;
   const auto has_work = [this] { return !queue_.empty(); };
   while (!stop.stop_requested()) {
-    if (later_.empty()) {
+    if (queue_.empty() && !due_.empty()) {
+      queue_.push_back(due_.extract(due_.begin()).value());
+    } else if (later_.empty()) {
       changed_.wait(lock, stop, has_work);
     } else if (!changed_.wait_until(lock, stop, retry_at, has_work)) {
-      queue_.assign(later_.begin(), later_.end());
-      later_.clear();
+      due_.swap(later_);
     }
     if (queue_.empty()) continue;
     Member* const member = served_ = queue_.front();

@@ -39,8 +39,10 @@ class Drainer {
   std::mutex mutex_;
   std::condition_variable_any changed_;
   std::deque<Member*> queue_;  // Guarded by mutex_.
-  /// They are served after a pause, once the queue is empty.
-  std::set<Member*> later_;   // Guarded by mutex_.
+  /// They are served after a pause, while the queue is empty.
+  std::set<Member*> later_;  // Guarded by mutex_.
+  /// Their pause is over.
+  std::set<Member*> due_;     // Guarded by mutex_.
   Member* served_ = nullptr;  // Guarded by mutex_.
   std::jthread thread_;
 };

@@ -51,6 +51,11 @@ class FlushPolicy {
   }
   /// How many bytes of RecentWrites each member may hold.
   [[nodiscard]] std::uint64_t recent_bytes_max() const { return recent_bytes_max_; }
+  /// Replayed lists are beyond that. They take the room of the memtables that they will become.
+  void CountReplayed(std::int64_t bytes) { replayed_bytes_ += static_cast<std::uint64_t>(bytes); }
+  [[nodiscard]] bool HasRoomForReplayed() const {
+    return replayed_bytes_ + Freeable(memory_->memory_usage()) < bytes_max_;
+  }
 
   /// Something was applied to the member: whether it is to be flushed now. Where all together have
   /// too much, another may be, which is flushed here.
@@ -78,6 +83,7 @@ class FlushPolicy {
   std::atomic<std::uint64_t> unflushed_bytes_{0};
   std::atomic<std::uint64_t> unflushed_writes_{0};
   std::atomic<std::uint64_t> recent_bytes_max_{0};
+  std::atomic<std::uint64_t> replayed_bytes_{0};
   std::atomic<std::uint64_t> empty_bytes_{0};
   std::mutex mutex_;
   std::set<Member*> members_;  // Guarded by mutex_.

@@ -35,13 +35,25 @@ void RecentWrites::Add(const std::vector<storage::Mutation>& mutations) {
     row.value.emplace(value, one.value_bytes());
   }
   held_->bytes += BytesOf(mutations);
+  if (held_->is_replayed) Index();
+}
+
+void RecentWrites::MarkReplayed(std::size_t more_rows) {
+  held_->is_replayed = true;
+  held_->rows.reserve(size() + more_rows);
+  held_->newest.reserve(size() + more_rows);
+  Index();
+}
+
+void RecentWrites::Index() {
+  for (std::size_t& next = held_->indexed; next < held_->rows.size(); ++next) {
+    held_->newest[held_->rows[next].key] = next;
+  }
 }
 
 const RecentWrites::Row* RecentWrites::Find(std::string_view key) {
   if (held_ == nullptr) return nullptr;
-  for (std::size_t& next = held_->indexed; next < held_->rows.size(); ++next) {
-    held_->newest[held_->rows[next].key] = next;
-  }
+  Index();
   const auto found = held_->newest.find(key);
   return found == held_->newest.end() ? nullptr : &held_->rows[found->second];
 }

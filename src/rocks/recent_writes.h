@@ -33,6 +33,11 @@ class RecentWrites {
   /// None of them deletes a range. Not after NextPiece.
   void Add(const std::vector<storage::Mutation>& mutations);
 
+  /// The list may grow far beyond the usual size, by about so many rows. From now on Add indexes
+  /// them: no Find has time for all.
+  void MarkReplayed(std::size_t more_rows);
+  [[nodiscard]] bool is_replayed() const { return held_ != nullptr && held_->is_replayed; }
+
   /// The newest of that key; null: there is none. Good until the next change.
   [[nodiscard]] const Row* Find(std::string_view key);
 
@@ -44,6 +49,9 @@ class RecentWrites {
 
   [[nodiscard]] std::size_t size() const { return held_ == nullptr ? 0 : held_->rows.size(); }
   [[nodiscard]] std::size_t bytes() const { return held_ == nullptr ? 0 : held_->bytes; }
+  [[nodiscard]] std::int64_t replayed_bytes() const {
+    return is_replayed() ? static_cast<std::int64_t>(held_->bytes) : 0;
+  }
 
  private:
   struct Held {
@@ -56,8 +64,10 @@ class RecentWrites {
     /// Empty before the first NextPiece.
     std::vector<const Row*> sorted;
     std::size_t written = 0;
+    bool is_replayed = false;
   };
 
+  void Index();
   void Sort();
 
   std::unique_ptr<Held> held_;

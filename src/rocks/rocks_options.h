@@ -59,6 +59,10 @@ struct Options {
   /// log. What it does not get to is replayed. Zero flushes nothing: the disk is then as after kill
   /// -9.
   std::chrono::milliseconds flush_on_close_for{5000};
+  /// After it is opened, compactions wait for so long for a replay to begin.
+  std::chrono::milliseconds replay_within{0};
+  /// A replay that makes no progress for so long no longer holds up background work.
+  std::chrono::milliseconds replay_pause_max{200};
 };
 
 /// What the column families of a node share.

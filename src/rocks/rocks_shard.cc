@@ -38,6 +38,10 @@ constexpr std::size_t kRecentValueBytesMax = 2048;
 
 /// What is drained at a time: about 80 entries of 100 bytes, for which other writers wait.
 constexpr std::size_t kDrainPieceBytes = std::size_t{16} << 10;
+/// A shorter list is not worth the drainer.
+constexpr std::size_t kHandOverBytesMin = 2 * kDrainPieceBytes;
+/// Of a replayed list: 2 MiB with their index. Entries need not become rows.
+constexpr std::uint64_t kReservedRowsMax = 24'000;
 
 /// Entries of a range that are deleted one by one, as far as memory shows them: every read looks at
 /// the ranges that were deleted whole, until they are compacted away.
@@ -97,6 +101,7 @@ RocksShard::~RocksShard() {
   const std::lock_guard lock(applying_);  // Neither of the two begins a flush meanwhile.
   place_.flushes->Remove(this);           // First: TryFlush wakes the drainer.
   place_.drainer->Remove(this);
+  place_.flushes->CountReplayed(-recent_.replayed_bytes() - sealed_.replayed_bytes());
 }
 
 Result<Applied> RocksShard::ReadApplied(ShardPlace place, rocksdb::ReadTier tier) {
@@ -248,6 +253,34 @@ bool RocksShard::HasSealed() const {
   return sealed_.size() > 0;
 }
 
+std::size_t RocksShard::BoundedBytes() const {
+  const std::lock_guard lock(mutex_);
+  return (recent_.is_replayed() ? 0 : recent_.bytes()) +
+         (sealed_.is_replayed() ? 0 : sealed_.bytes());
+}
+
+bool RocksShard::HasReplayed() const {
+  const std::lock_guard lock(mutex_);
+  return recent_.is_replayed() || sealed_.is_replayed();
+}
+
+bool RocksShard::IsPressed() const {
+  return sealed_.is_replayed() && recent_.bytes() > place_.flushes->recent_bytes_max() / 8;
+}
+
+bool RocksShard::TakeReplayed() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!flush_wanted_ && !IsPressed() && place_.replay->IsUnderWay()) return false;
+    if (sealed_.size() > 0) return true;
+  }
+  const std::unique_lock applying(applying_, std::try_to_lock);
+  if (!applying) return false;
+  const std::lock_guard draining(draining_);  // Others take it only with applying_.
+  if (recent_.is_replayed()) Seal();
+  return true;
+}
+
 void RocksShard::Seal() const {
   const std::lock_guard lock(mutex_);
   std::swap(recent_, sealed_);
@@ -263,12 +296,14 @@ Result<bool> RocksShard::WriteSealedPiece(bool may_wait) const {
   RecentWrites written;  // Freed after the lock.
   const std::lock_guard lock(mutex_);
   std::swap(sealed_, written);  // Only now: a get finds each of them here or there.
+  place_.flushes->CountReplayed(-written.replayed_bytes());
   return false;
 }
 
 // An error is the store's by now, or passes: whoever needs the list drained tries again. But no
 // further Apply may come to begin a flush that is wanted.
 Drainer::Next RocksShard::DrainPiece() {
+  if (HasReplayed() && !TakeReplayed()) return Drainer::Next::kLater;
   if (std::unique_lock draining(draining_, std::try_to_lock); draining) {
     const Result<bool> more = WriteSealedPiece(/*may_wait=*/false);
     if (more.ok() && *more) return Drainer::Next::kAtOnce;
@@ -278,8 +313,8 @@ Drainer::Next RocksShard::DrainPiece() {
       if (lock && flush_wanted_) BeginFlush(/*may_wait=*/false).IgnoreError();
     }
   }
-  return flush_wanted_ && place_.errors->health().ok() ? Drainer::Next::kLater
-                                                       : Drainer::Next::kNothing;
+  return (flush_wanted_ || HasReplayed()) && place_.errors->health().ok() ? Drainer::Next::kLater
+                                                                          : Drainer::Next::kNothing;
 }
 
 Status RocksShard::Drain(bool may_wait) const {
@@ -295,9 +330,15 @@ Status RocksShard::Drain(bool may_wait) const {
   }
 }
 
+bool RocksShard::MayOverfill() const {
+  return applied_.index < last_replayed_.load() && !flush_wanted_ && !HasSealed() &&
+         place_.flushes->recent_bytes_max() > kHandOverBytesMin &&
+         place_.flushes->HasRoomForReplayed();
+}
+
 bool RocksShard::TryHandOver() {
   // Not by the lock: a drainer that finds it taken leaves its list.
-  if (flush_wanted_ || recent_.bytes() <= 2 * kDrainPieceBytes || HasSealed()) return false;
+  if (flush_wanted_ || recent_.bytes() <= kHandOverBytesMin || HasSealed()) return false;
   std::unique_lock lock(draining_, std::try_to_lock);
   if (!lock) return false;
   Seal();
@@ -306,17 +347,35 @@ bool RocksShard::TryHandOver() {
   return true;
 }
 
+void RocksShard::Add(const std::vector<Mutation>& mutations, bool overfills) {
+  if (overfills) place_.replay->OnProgress();
+  std::unique_lock lock(mutex_);
+  const bool was_pressed = IsPressed();
+  const std::int64_t before = recent_.replayed_bytes();
+  recent_.Add(mutations);
+  const bool is_first = overfills && !recent_.is_replayed();
+  if (is_first) {
+    recent_.MarkReplayed(std::min(last_replayed_.load() - applied_.index, kReservedRowsMax));
+  }
+  if (recent_.is_replayed()) place_.flushes->CountReplayed(recent_.replayed_bytes() - before);
+  const bool wakes = is_first || IsPressed() != was_pressed;
+  lock.unlock();
+  if (wakes) place_.drainer->Wake(this);
+}
+
 Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) {
   const std::size_t most = place_.flushes->recent_bytes_max();
   const std::size_t full = most * recent_share_ / 100;
   const std::size_t bytes = RecentWrites::BytesOf(mutations);
   const bool has_ranges = std::ranges::any_of(mutations, IsRange);
-  const bool are_small =
-      bytes <= full && !has_ranges && std::ranges::none_of(mutations, [](const Mutation& one) {
-        return one.value_bytes() > kRecentValueBytesMax;
-      });
-  const bool have_room = are_small && RecentBytes() + bytes <= most &&
-                         (recent_.bytes() + bytes <= full || TryHandOver());
+  const bool fits = recent_.bytes() + bytes <= full;
+  const bool overfills = !fits && may_wait && MayOverfill();
+  const bool are_small = (bytes <= full || overfills) && !has_ranges &&
+                         std::ranges::none_of(mutations, [](const Mutation& one) {
+                           return one.value_bytes() > kRecentValueBytesMax;
+                         });
+  const bool have_room =
+      are_small && (overfills || (BoundedBytes() + bytes <= most && (fits || TryHandOver())));
   if (!have_room) {
     if (!may_wait && RecentRows() > kDrainOnLoopMax) return Unsorted();
     if (Status drained = Drain(may_wait); !drained.ok()) return drained;
@@ -325,8 +384,7 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
       has_ranges ? WithoutSmallRanges(mutations) : std::vector<Mutation>();
   const std::vector<Mutation>& stored = has_ranges ? resolved : mutations;
   if (are_small) {
-    const std::lock_guard lock(mutex_);
-    recent_.Add(stored);
+    Add(stored, overfills);
   } else if (Status written = Write(stored, may_wait); !written.ok()) {
     return written;
   }

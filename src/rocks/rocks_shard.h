@@ -22,6 +22,7 @@
 #include "rocks/flush_policy.h"
 #include "rocks/patient_writes.h"
 #include "rocks/recent_writes.h"
+#include "rocks/replay_watch.h"
 #include "rocks/row_cache.h"
 #include "rocks/write_gate.h"
 #include "storage/shard_store.h"
@@ -36,6 +37,7 @@ struct ShardPlace {
   const PatientWrites* writes;
   WriteGate* gate;
   Drainer* drainer;
+  ReplayWatch* replay;
   std::shared_ptr<rocksdb::Cache> cache;
   BackgroundErrors* errors;
   const DamageMarks* marks;
@@ -56,6 +58,8 @@ struct ShardPlace {
 /// and the Drainer takes it to RocksDB while a new one fills. RocksDB then has a part of a list,
 /// which is the state of no moment. So both lists are drained to their end before anything else is
 /// written, a range is read, or a flush begins.
+///
+/// A replay fills one list, however long that gets. It is drained when the node's replays are over.
 class RocksShard final : public storage::ShardData,
                          private FlushPolicy::Member,
                          private Drainer::Member {
@@ -71,6 +75,7 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] std::unique_ptr<storage::Cursor> OpenCursor() override;
   Status Apply(const std::vector<storage::Mutation>& mutations, storage::Applied applied,
                bool may_wait) override;
+  void ExpectReplay(LogIndex last) override { last_replayed_ = last; }
   void Attach(storage::MemoryState* state) override;
   void Detach(storage::MemoryState* state) override;
   [[nodiscard]] storage::Applied applied() const override;
@@ -100,6 +105,8 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] Unflushed unflushed() const;
   /// As the FlushPolicy counts them: with the entries that changed nothing.
   [[nodiscard]] std::uint64_t unflushed_bytes() const override { return unflushed_bytes_; }
+  /// Of both lists of recent writes.
+  [[nodiscard]] std::size_t RecentBytes() const;
   /// The shard's time; 0 before the first Apply. Not on a loop.
   [[nodiscard]] ShardTime time() const;
 
@@ -142,8 +149,15 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] Result<WriteGate::Pass> PassGate(bool may_wait) const;
   /// In both lists.
   [[nodiscard]] std::size_t RecentRows() const;
-  [[nodiscard]] std::size_t RecentBytes() const;
+  /// As RecentBytes without a replayed list, which the FlushPolicy bounds.
+  [[nodiscard]] std::size_t BoundedBytes() const;
   [[nodiscard]] bool HasSealed() const;
+  [[nodiscard]] bool HasReplayed() const;
+  /// The list behind a replayed one fills, and a replica whose lists are both full waits for them.
+  /// With mutex_.
+  [[nodiscard]] bool IsPressed() const;
+  /// For the drainer. False: the replayed list is to wait, or cannot be sealed now.
+  bool TakeReplayed();
 
   // With applying_ while nothing is sealed, or else with draining_.
 
@@ -164,6 +178,8 @@ class RocksShard final : public storage::ShardData,
   /// Writes both lists, and empties them. Changes nothing that a reader sees. kOverloaded when it
   /// would have to wait and may not.
   Status Drain(bool may_wait) const;
+  /// Whether recent_ may take what is replayed now, though it is full.
+  [[nodiscard]] bool MayOverfill() const;
   /// Leaves recent_ to the drainer. False: it is not worth that, or the drainer is behind.
   bool TryHandOver();
   /// Adds a delete for each entry of the range, of RocksDB and of `batch` itself; false: they are
@@ -173,6 +189,8 @@ class RocksShard final : public storage::ShardData,
   /// The same changes, by DeleteFew where that is possible (decision 0028).
   [[nodiscard]] std::vector<storage::Mutation> WithoutSmallRanges(
       const std::vector<storage::Mutation>& mutations) const;
+  /// To recent_.
+  void Add(const std::vector<storage::Mutation>& mutations, bool overfills);
   /// Into recent_ where they fit, else behind it into RocksDB.
   Status Store(const std::vector<storage::Mutation>& mutations, bool may_wait);
   void CountUnflushed(std::int64_t bytes) const;
@@ -213,6 +231,7 @@ class RocksShard final : public storage::ShardData,
   mutable std::uint64_t passed_by_deletes_ = 0;  // Guarded by applying_.
   mutable bool hides_many_ = false;              // Guarded by state_mutex_.
   std::atomic<ShardTime> next_end_{ShardTime()};
+  std::atomic<LogIndex> last_replayed_{LogIndex()};
   /// A flush waits for the lists: no further one is left to the drainer, or it would wait for ever.
   std::atomic<bool> flush_wanted_{false};  // Changed with applying_.
   /// Held while data and state change together, and while a range takes its view of both. Not while

@@ -76,6 +76,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .writes = budgets_.writes.get(),
                           .gate = &gate_,
                           .drainer = &drainer_,
+                          .replay = replay_.get(),
                           .cache = budgets_.cache,
                           .errors = errors_.get(),
                           .marks = marks_.get(),
@@ -100,6 +101,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
 
 void RocksStore::EndWaiting() {
   closing_ = true;
+  replay_->ExpectWithin({});
   budgets_.writes->EndWaiting();
 }
 

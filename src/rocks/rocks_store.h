@@ -68,8 +68,10 @@ class RocksStore : public storage::ShardStore {
   /// How many entries had expired, when Reclaim looked last, and still take space.
   [[nodiscard]] std::uint64_t expired_entries() const { return expired_entries_; }
 
-  /// As FlushPolicy::FlushEarly.
-  [[nodiscard]] Duration FlushEarly() { return budgets_.flushes->FlushEarly(); }
+  /// As FlushPolicy::FlushEarly. Does nothing during a replay.
+  [[nodiscard]] Duration FlushEarly() {
+    return replay_->IsUnderWay() ? Duration(0) : budgets_.flushes->FlushEarly();
+  }
 
   /// What flushes and compactions have written.
   [[nodiscard]] const WorkMeter& work() const { return *work_; }
@@ -139,6 +141,8 @@ class RocksStore : public storage::ShardStore {
   const Options options_;
   const std::shared_ptr<BackgroundErrors> errors_;
   const std::shared_ptr<WorkMeter> work_ = std::make_shared<WorkMeter>();
+  const std::shared_ptr<ReplayWatch> replay_ =
+      std::make_shared<ReplayWatch>(options_.replay_pause_max);
   const std::shared_ptr<DamageMarks> marks_;
   const Budgets budgets_;
   TemporaryDirs temporary_;

@@ -117,7 +117,7 @@ void RocksShard::FlushSoon(std::unique_lock<std::mutex> applying) {
   TryHandOver();
   flush_wanted_ = true;
   // It fails while the drainer ends its last piece, who then finds this lock taken.
-  if (!HasSealed() && BeginFlush(/*may_wait=*/false).ok()) return;
+  if (!HasSealed() && !HasReplayed() && BeginFlush(/*may_wait=*/false).ok()) return;
   applying.unlock();  // First: the drainer begins a flush only when it gets this lock.
   place_.drainer->Wake(this);
 }

@@ -193,6 +193,7 @@ Status RocksStore::OpenFiles(bool exists) {
   db_options.listeners.push_back(marks_);  // Before anybody acts on the error.
   db_options.listeners.push_back(errors_);
   db_options.listeners.push_back(work_);
+  db_options.listeners.push_back(replay_);
   if (options_.before_flush) {
     db_options.listeners.push_back(std::make_shared<FlushListener>(options_.before_flush));
   }
@@ -201,6 +202,7 @@ Status RocksStore::OpenFiles(bool exists) {
   if (!descriptors.ok()) return descriptors.status();
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
+  if (exists) replay_->ExpectWithin(options_.replay_within);
   const rocksdb::Status opened =
       rocksdb::DB::Open(db_options, options_.dir, *descriptors, &handles, &db);
   if (!opened.ok()) return OpenStatus(opened, "open the shard data in " + options_.dir);
@@ -282,7 +284,7 @@ void RocksStore::FlushBeforeClose() {
     std::uint64_t bytes = 0;
     db_->GetIntProperty(shard->family(), rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
     // What is not flushed is replayed from the log.
-    if (FreeBytes(options_.dir) < bytes + 2 * kLeftFreeBytes) continue;
+    if (FreeBytes(options_.dir) < bytes + shard->RecentBytes() + 2 * kLeftFreeBytes) continue;
     if (unflushed_bytes >= kLargeFlushBytes) {
       db_->SetOptions(shard->family(), {{"disable_auto_compactions", "true"}})
           .PermitUncheckedError();

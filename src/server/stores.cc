@@ -83,6 +83,7 @@ Result<Stores> OpenStoresAsTheyAre(const DataDir& dir, wal::Options log_options,
   shard_options.dir = dir.data_dir();
   shard_options.incarnation = dir.incarnation();
   shard_options.expect_existing = dir.has_stores();
+  shard_options.replay_within = std::chrono::seconds(2);  // The elections come before it.
   shard_options.before_flush = [log = log->get(), on_fatal] {
     if (const Status status = log->Sync(); !status.ok()) on_fatal(status);
   };

@@ -152,6 +152,8 @@ class ShardData {
   /// make room (nothing was changed then): the caller tries again off the loop with `may_wait`
   /// true. Any other error is final for the replica: what was written is unknown.
   virtual Status Apply(const std::vector<Mutation>& mutations, Applied applied, bool may_wait) = 0;
+  /// A hint: the entries up to `last` will be applied in a row, and should be readable soon. Cheap.
+  virtual void ExpectReplay(LogIndex /*last*/) {}
 
   /// `state`, or null for none, changes with the data from now on, until it is detached. What the
   /// one before had not written yet is in the data afterwards. Not on a loop.

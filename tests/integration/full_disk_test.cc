@@ -149,10 +149,10 @@ class FullOfEntries : public FullDisk {
     // What the log may still give back is too little to end it.
     ASSERT_TRUE(
         Eventually(seconds(30), [&] { return client_->NodeStatus(1)->log_bytes <= 4U << 20; }));
-    // RocksDB may have begun a merge at the start, which looks for no room.
+    // RocksDB may begin a merge 2 s after the start (decision 0055), which looks for no room.
     ASSERT_TRUE(Eventually(seconds(30), [this] {
       const std::uintmax_t before = TableBytes();
-      return !Eventually(seconds(1), [&] { return TableBytes() != before; });
+      return !Eventually(seconds(3), [&] { return TableBytes() != before; });
     }));
     Fill(1, kFullMiB, DiskRoom::kFull);
   }

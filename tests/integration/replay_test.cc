@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
+#include <future>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -38,6 +40,13 @@ void Count(const std::stop_token& stop, Client* client, int writer, std::atomic<
   }
 }
 
+void ExpectEqualReplicas(LocalCluster* cluster, Client* client) {
+  ASSERT_TRUE(cluster->CatchesUp(*client, seconds(60)));
+  const ctl::Outcome verified =
+      ctl::Ctl({"--seeds=" + cluster->address(1), "verify", "--wait=60s"});
+  EXPECT_EQ(verified.code, 0) << verified.out << verified.err;
+}
+
 TEST(Replay, CountsEachIncrementOnce) {
   LocalCluster cluster(3, 1);
   cluster.AddFlags({"--write_buffer_mb=8"});
@@ -60,9 +69,38 @@ TEST(Replay, CountsEachIncrementOnce) {
     ASSERT_TRUE(Eventually(seconds(60), [&] { return written > before + 50; }));
   }
   writers.clear();
-  ASSERT_TRUE(cluster.CatchesUp(client, seconds(60)));
-  const ctl::Outcome verified = ctl::Ctl({"--seeds=" + cluster.address(1), "verify", "--wait=60s"});
-  EXPECT_EQ(verified.code, 0) << verified.out << verified.err;
+  ExpectEqualReplicas(&cluster, &client);
+}
+
+// [log.replay], [log.replay-spread]: many small entries, none of them flushed.
+TEST(Replay, ThatIsLongLosesNothingThoughANodeStaysAway) {
+  constexpr int kShards = 16;
+  constexpr int kCounters = 256;
+  constexpr int kRounds = 120;
+  LocalCluster cluster(3, kShards);
+  cluster.AddFlags({"--write_buffer_mb=32"});
+  cluster.StartAll();
+  Client client = cluster.Connect(seconds(60));
+  const auto count = [&client](std::int64_t to) {
+    std::vector<std::future<Result<BatchResult>>> answers;
+    for (int counter = 0; counter < kCounters; ++counter) {
+      Batch batch("counter/" + std::to_string(counter));
+      batch.Increment("count", 1).Put(std::to_string(to), std::string(100, 'x'));
+      const auto answer = std::make_shared<std::promise<Result<BatchResult>>>();
+      answers.push_back(answer->get_future());
+      client.AsyncWrite(batch, {}, [answer](Result<BatchResult> result) {
+        answer->set_value(std::move(result));
+      });
+    }
+    for (auto& answer : answers) ASSERT_EQ(answer.get().value().counters, std::vector{to});
+  };
+  for (int round = 1; round <= kRounds; ++round) count(round);
+  for (const std::uint32_t node : {1U, 2U, 3U}) cluster.Kill(node);
+  for (const std::uint32_t node : {1U, 2U}) cluster.Start(node);
+  count(kRounds + 1);
+  cluster.Start(3);
+  count(kRounds + 2);
+  ExpectEqualReplicas(&cluster, &client);
 }
 
 // [log.replay-bounded]. These writes take a tenth of the buffer.

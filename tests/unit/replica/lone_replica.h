@@ -124,6 +124,7 @@ class LoneReplica final : public Host {
   }
   SnapshotSlots snapshot_slots{2};
   SnapshotSlots repair_slots{1};
+  AwaitedReplays replays;
   int damages = 0;
   std::vector<const void*> apply_askers;
   /// Exports take as long as the test wants.
@@ -202,6 +203,7 @@ class LoneReplica final : public Host {
   Duration TakeSnapshotBytes(std::size_t) override { return Duration(0); }
   void OnDamaged(const Replica&) override { ++damages; }
   std::shared_ptr<const void> TakeRepairSlot() override { return repair_slots.Take(); }
+  [[nodiscard]] const AwaitedReplays& awaited_replays() const override { return replays; }
   void DropRepaired(storage::ShardStore::Name name, std::weak_ptr<storage::ShardData>) override {
     dropped.push_back(name);
   }

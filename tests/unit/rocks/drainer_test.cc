@@ -81,6 +81,25 @@ TEST(DrainerTest, WhoCannotGoOnIsServedLaterUntilItIsRemoved) {
   EXPECT_FALSE(hindered.Begins(150ms));
 }
 
+// The run: after a replay, shards with new writes waited behind the long lists of all others.
+TEST(DrainerTest, WhoIsWokenGoesBeforeThoseWhosePauseIsOver) {
+  Stepped paused[] = {Stepped(2, Drainer::Next::kLater), Stepped(2, Drainer::Next::kLater)};
+  Stepped woken(1);
+  Drainer drainer;
+  for (Stepped& one : paused) drainer.Wake(&one);
+  for (Stepped& one : paused) {
+    EXPECT_TRUE(one.Begins());
+    one.End();
+  }
+  EXPECT_TRUE(paused[0].Begins());
+  drainer.Wake(&woken);
+  paused[0].End();
+  EXPECT_TRUE(woken.Begins());
+  woken.End();
+  EXPECT_TRUE(paused[1].Begins());
+  paused[1].End();
+}
+
 TEST(DrainerTest, RemoveWaitsOnlyForTheMembersOwnPiece) {
   Stepped served(1);
   Stepped queued(1);

@@ -32,6 +32,7 @@ class RecentWritesTest : public testing::Test {
     Options options = scratch_.options();
     options.flush_on_close_for = {};
     options.write_buffer_bytes = write_buffer_bytes;
+    options.replay_pause_max = replay_pause_max_;
     store_ = RocksStore::Open(options).value();
     data_ = OpenShard(0);
   }
@@ -68,6 +69,15 @@ class RecentWritesTest : public testing::Test {
     for (const auto& [key, value] : page->entries) all[key] = value;
     return all;
   }
+  /// What PutNext has made up to the applied mark.
+  [[nodiscard]] Map StateOfTheMark(std::uint64_t keys) const {
+    Map state;
+    const std::uint64_t last = data_->applied().index.value();
+    for (std::uint64_t index = last; index > 0 && index + keys > last; --index) {
+      state[KeyAt(index, keys)] = std::to_string(index);
+    }
+    return state;
+  }
 
   /// Keys that share long beginnings, end in zeros, and begin others.
   static std::string DrawKey(Random& random) {
@@ -90,6 +100,7 @@ class RecentWritesTest : public testing::Test {
     map->erase(map->lower_bound(by.key), map->lower_bound(by.value));
   }
 
+  std::chrono::milliseconds replay_pause_max_ = std::chrono::hours(1);
   const ScratchDir scratch_;
   std::unique_ptr<RocksStore> store_;
   std::shared_ptr<storage::ShardData> data_;
@@ -162,12 +173,7 @@ TEST_F(RecentWritesTest, AreSeenWholeByOtherThreadsWhileTheyAreDrained) {
 TEST_F(RecentWritesTest, ThatAreHalfDrainedAreNeitherScannedNorFlushed) {
   constexpr std::uint64_t kKeys = 5000;
   const auto expect_the_state_of_the_mark = [this] {
-    Map expected;
-    const std::uint64_t last = data_->applied().index.value();
-    for (std::uint64_t index = last; index > 0 && index + kKeys > last; --index) {
-      expected[KeyAt(index, kKeys)] = std::to_string(index);
-    }
-    ASSERT_TRUE(ReadAll() == expected) << "at " << last;
+    ASSERT_TRUE(ReadAll() == StateOfTheMark(kKeys)) << "at " << data_->applied().index;
   };
   Random random(2);
   Open(2 << 20);
@@ -264,6 +270,110 @@ TEST_F(RecentWritesTest, EntriesThatChangeNothingLeadToAFlush) {
   for (int i = 0; i < 10'000; ++i) Apply({});
   EXPECT_TRUE(Soon([this] { return data_->flushed_applied()->index > LogIndex(10'000); }));
   EXPECT_EQ(static_cast<RocksShard&>(*data_).unflushed().bytes, 0U);
+}
+
+/// [log.replay]. Unless a test says otherwise, the node's replay never counts as over.
+class ReplayedWrites : public RecentWritesTest {
+ protected:
+  static constexpr std::uint64_t kKeys = 9000;
+
+  /// As so many PutNext, in pieces.
+  void Replay(std::uint64_t count) {
+    std::uint64_t index = data_->applied().index.value();
+    const std::uint64_t last = index + count;
+    data_->ExpectReplay(LogIndex(last));
+    while (index < last) {
+      std::vector<storage::Mutation> piece;
+      while (piece.size() < 512 && index < last) {
+        ++index;
+        piece.push_back({Kind::kPut, KeyAt(index, kKeys), std::to_string(index)});
+      }
+      ASSERT_TRUE(data_->Apply(piece, At(index), /*may_wait=*/true).ok());
+    }
+  }
+  [[nodiscard]] std::size_t Waiting() const {
+    return dynamic_cast<RocksShard&>(*data_).RecentBytes();
+  }
+  void ExpectGets(Depth depth) const {
+    for (const auto& [key, value] : StateOfTheMark(kKeys)) {
+      ASSERT_EQ(data_->Get(key, depth).value(), value);
+    }
+  }
+};
+
+TEST_F(ReplayedWrites, AreReadAndOverwrittenBeforeTheyAreDrained) {
+  Open(64 << 20);
+  Replay(30'000);
+  ExpectGets(Depth::kMemory);
+  for (int i = 0; i < 100; ++i) PutNext(kKeys);
+  ExpectGets(Depth::kMemory);
+  EXPECT_GT(Waiting(), 3'000'000U);
+  EXPECT_TRUE(ReadAll() == StateOfTheMark(kKeys));
+}
+
+TEST_F(ReplayedWrites, AreDrainedUnaskedOnceTheReplayIsOver) {
+  replay_pause_max_ = std::chrono::seconds(1);
+  Open(64 << 20);
+  Replay(30'000);
+  EXPECT_TRUE(Soon([this] { return Waiting() < 512U << 10; }));
+  ExpectGets(Depth::kDisk);
+}
+
+TEST_F(ReplayedWrites, AreDrainedBeforeNewOnesNeedTheirRoom) {
+  Open(64 << 20);
+  Replay(30'000);
+  for (int i = 0; i < 1000; ++i) PutNext(kKeys);
+  EXPECT_TRUE(Soon([this] { return Waiting() < 512U << 10; }));
+  ExpectGets(Depth::kDisk);
+}
+
+// [log.last-batch]
+TEST_F(ReplayedWrites, AreFlushedWithTheirMark) {
+  Open(4 << 20);
+  for (const std::uint64_t count : {20'000U, 37'000U, 70'000U}) {
+    const storage::Applied before = data_->applied();
+    Replay(count);
+    ASSERT_TRUE(Soon([&] { return data_->flushed_applied().value() > before; }));
+    Open(4 << 20);
+    ASSERT_TRUE(ReadAll() == StateOfTheMark(kKeys)) << count;
+  }
+}
+
+// No flush is due here: small rows take far more in a list than they count for.
+TEST_F(ReplayedWrites, StayWithinTheWriteBufferAndGiveItBack) {
+  constexpr std::size_t kBuffer = 8 << 20;
+  Open(kBuffer);
+  std::size_t waiting = 0;
+  for (std::uint32_t shard = 0; shard < 4; ++shard) {
+    data_ = OpenShard(shard);
+    Replay(25'000);
+    waiting += Waiting();
+  }
+  EXPECT_LT(waiting, kBuffer + kBuffer / 8);
+  ASSERT_TRUE(OpenShard(0)->Flush().ok());
+  ASSERT_TRUE(store_->Drop({ShardId(1), storage::Generation(1)}).ok());
+  ASSERT_TRUE(data_->Flush().ok());
+  for (const std::uint32_t shard : {0U, 3U}) {
+    data_ = OpenShard(shard);
+    Replay(20'000);
+    EXPECT_GT(Waiting(), 2'000'000U) << shard;
+  }
+}
+
+TEST_F(ReplayedWrites, HoldCompactionsUpUntilWritesWouldWait) {
+  Open(64 << 20);
+  Replay(kKeys);
+  const auto flush = [this](int tables) {
+    for (; tables > 0; --tables) {
+      PutNext(kKeys);
+      ASSERT_TRUE(data_->Flush().ok());
+    }
+  };
+  const auto has_compacted = [this] { return store_->work().compacted_bytes() > 0; };
+  flush(3);
+  EXPECT_FALSE(Await(has_compacted, std::chrono::seconds(1)));
+  flush(18);
+  EXPECT_TRUE(Await(has_compacted, std::chrono::seconds(3)));
 }
 
 }  // namespace
