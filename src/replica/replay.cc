@@ -1,4 +1,4 @@
-// After a crash of several nodes, each is elected for no more than it can replay at once
+// After a crash of several nodes, each replays its own shards before it is elected for others
 // [log.replay-spread].
 #include <chrono>
 #include <variant>
