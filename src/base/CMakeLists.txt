@@ -4,3 +4,6 @@ ringfort_library(base
 # Three times as fast over a large value as with -O2. GCC 12 may crash on headers that were precompiled at another level.
 set_source_files_properties(hash.cc PROPERTIES COMPILE_OPTIONS $<$<NOT:$<CONFIG:Debug>>:-O3>
   SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
+if(RINGFORT_SANITIZE MATCHES "thread")  # It tells the sanitizer itself what it reads.
+  set_property(SOURCE hash.cc APPEND PROPERTY COMPILE_OPTIONS -fno-sanitize=thread -DRINGFORT_TSAN_RANGES)
+endif()

@@ -12,8 +12,11 @@ namespace ringfort {
 /// formats.
 std::uint64_t Hash64(std::string_view bytes);
 std::uint64_t Hash64(std::string_view bytes, std::uint64_t seed);
-/// Of the pieces behind one another.
-std::uint64_t Hash64(std::span<const std::string_view> pieces, std::uint64_t seed);
+/// Of the pieces behind one another. Both give the same; the second is quicker for one piece.
+std::uint64_t StreamHash64(std::span<const std::string_view> pieces, std::uint64_t seed);
+inline std::uint64_t Hash64(std::span<const std::string_view> pieces, std::uint64_t seed) {
+  return pieces.size() == 1 ? Hash64(pieces.front(), seed) : StreamHash64(pieces, seed);
+}
 
 /// For hash tables whose keys a client chooses. Its seed is drawn once in each process, so nobody
 /// can make up keys that collide (Crosby and Wallach, "Denial of Service via Algorithmic Complexity

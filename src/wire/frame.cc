@@ -23,8 +23,7 @@ constexpr std::size_t kRequestIdAt = 16;
 constexpr std::size_t kChecksumAt = 24;
 
 std::uint64_t Checksum(std::string_view header, std::span<const std::string_view> payload) {
-  const std::uint64_t seed = Hash64(header.substr(0, kChecksumAt));
-  return payload.size() == 1 ? Hash64(payload.front(), seed) : Hash64(payload, seed);
+  return Hash64(payload, Hash64(header.substr(0, kChecksumAt)));
 }
 
 bool IsKnownType(std::uint8_t type) {

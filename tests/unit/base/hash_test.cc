@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/random.h"
+
 namespace ringfort {
 namespace {
 
@@ -31,6 +33,29 @@ TEST(Hash64, OfPiecesIsThatOfTheWhole) {
     const std::string_view whole(bytes);
     const std::string_view pieces[] = {whole.substr(0, size / 3), {}, whole.substr(size / 3)};
     EXPECT_EQ(Hash64(pieces, 7), Hash64(bytes, 7)) << size;
+  }
+}
+
+[[gnu::noinline]] void LeaveOnTheStack(std::uint64_t seed, std::size_t phase) {
+  volatile std::uint64_t words[1024];
+  for (std::size_t i = 0; i < std::size(words); ++i) words[i] = (i + phase) % 8 == 0 ? seed : 0;
+}
+
+// A state that held the seed already, and a null behind it, was taken to hold the seed's secret,
+// too.
+TEST(Hash64, OfPiecesDoesNotDependOnTheStack) {
+  constexpr std::uint64_t kSeed = 7;
+  Random random(1);
+  std::string bytes(200'000, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(random.Next());
+  for (std::size_t i = 0; i < 400; ++i) {
+    const std::string_view whole(bytes.data(),
+                                 random.Below(bytes.size() / 256) * 256 + random.Below(3));
+    const std::size_t cut = random.Below(whole.size() + 1) >> random.Below(16);
+    const std::string_view pieces[] = {whole.substr(0, cut), whole.substr(cut)};
+    LeaveOnTheStack(kSeed, i);
+    const std::uint64_t of_pieces = Hash64(pieces, kSeed);
+    ASSERT_EQ(of_pieces, Hash64(whole, kSeed)) << i;
   }
 }
 
