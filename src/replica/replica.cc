@@ -51,7 +51,7 @@ Replica::Replica(ReplicaOptions options, ShardId shard, ReplicaId self,
   if (const Status damage = data_->damage(); !damage.ok()) NoteDamage(damage);
   RF_CHECK(machine_ != nullptr || !damage_.empty());
   data_->ExpectReplay(raft_.log().last_index());
-  PublishReplay();
+  replay_spread_.Publish(stopped_);
 }
 
 NodeId Replica::NodeOf(ReplicaId id) const {
@@ -121,11 +121,13 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
   }
   if (!IsGenuine(message.from, from)) return;
   NoteUnknownReplica(message.from, from.node);
-  if (YieldsElection(message, now)) return;
+  if (const auto again = replay_spread_.Yield(message, now, &random_)) {
+    return RepeatPreVoteAt(*again, now);
+  }
   const LogIndex members_before = raft_.members().index;
   raft_.Step(now, message);
   // Not only in its turn: the next message may be a pre-vote for another replica.
-  if (std::holds_alternative<raft::VoteReply>(message.body)) PublishReplay();
+  if (std::holds_alternative<raft::VoteReply>(message.body)) replay_spread_.Publish(stopped_);
   // A primary may have sent the entry that removes it, and leads until that is committed.
   if (raft_.members().index != members_before) NoteUnknownReplica(message.from, from.node);
   if (writes_.has_traced()) NoteFollowers(now);
@@ -199,9 +201,13 @@ void Replica::OnUnlisted(NodeId node, Term term, MonotonicTime now) {
   host_->WakeAt(this, raft_.next_wakeup(), now);
 }
 
+void Replica::RepeatPreVoteAt(MonotonicTime when, MonotonicTime now) {
+  if (raft_.RepeatPreVoteAt(when)) host_->WakeAt(this, when, now);
+}
+
 void Replica::OnNodeConnected(NodeId node, MonotonicTime now) {
   raft_.OnConnected(now, ReplicaOn(node));
-  if (replay_.awaited != nullptr) RepeatPreVoteAt(now, now);  // The others leave it time.
+  if (replay_spread_.is_awaited()) RepeatPreVoteAt(now, now);  // The others leave it time.
   if (const auto sender = senders_.find(ReplicaOn(node)); sender != senders_.end()) {
     sender->second->OnConnected();
   }
@@ -270,7 +276,7 @@ MonotonicTime Replica::ReadyPass(MonotonicTime now, Effects* effects) {
     PublishRole(now);
     PublishFollows();
   } while (raft_.HasReady());
-  PublishReplay();
+  replay_spread_.Publish(stopped_);
   FinishReads(now);
   FinishBoundedReads(now);
   const MonotonicTime end = host_->Now();

@@ -30,6 +30,7 @@
 #include "replica/opening_rate.h"
 #include "replica/read_queue.h"
 #include "replica/reader.h"
+#include "replica/replay_spread.h"
 #include "replica/request.h"
 #include "replica/shard_checksummer.h"
 #include "replica/shard_clock.h"
@@ -246,6 +247,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // members.cc: who takes part, and who no longer does.
   void AskWhetherMember(MonotonicTime now);
   void AskMembers(MonotonicTime now);
+  void RepeatPreVoteAt(MonotonicTime when, MonotonicTime now);
   /// No read, apply, snapshot or repair is under way.
   [[nodiscard]] bool WaitsOnlyForRaft() const;
   void AnswerStaleReplica(NodeId node, ReplicaId stale, bool witness);
@@ -380,13 +382,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void OnAppliedEntries(const std::vector<AppliedEntry>& applied);
   void ContinueSum(storage::Generation summed);
 
-  // replay.cc: elections before a long replay.
-  [[nodiscard]] bool ExpectsToLead() const;
-  void PublishReplay();
-  /// True: the message is a pre-vote for this replica, which leaves it unused for now.
-  bool YieldsElection(const raft::Message& message, MonotonicTime now);
-  void RepeatPreVoteAt(MonotonicTime when, MonotonicTime now);
-
   const ReplicaOptions options_;
   const ShardId shard_;
   storage::Generation generation_;
@@ -510,15 +505,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool behind_after_pool_ = false;
   bool stopped_ = false;
   MonotonicTime requests_expired_at_ = kNever;
-  struct {
-    /// Its place among the node's AwaitedReplays.
-    std::shared_ptr<const void> awaited;
-    MonotonicTime yields_until = kNever;
-    /// A pre-vote: perhaps its log is too short to lead.
-    bool was_refused = false;
-    /// Since its start. Any later election is a failover, which waits for nobody.
-    bool knew_primary = false;
-  } replay_;
+  ReplaySpread replay_spread_{&raft_, &host_->awaited_replays()};
 };
 
 }  // namespace ringfort::replica

@@ -39,7 +39,7 @@ void Replica::FailPending() {
 
 void Replica::Stop() {
   stopped_ = true;
-  PublishReplay();
+  replay_spread_.Publish(stopped_);
   FailPending();
   writes_.RefuseHeld([this](const Request&) { return NotPrimary(Effect::kNotApplied); });
   for (const Request& write : writes_.TakeUnproposed()) {

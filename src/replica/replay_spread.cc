@@ -1,0 +1,53 @@
+#include "replica/replay_spread.h"
+
+#include <chrono>
+#include <variant>
+
+namespace ringfort::replica {
+namespace {
+
+/// The pool replays for two, while the next ones are elected.
+constexpr std::int64_t kReplaysAtOnce = 4;
+/// The node's own replays may never end: one of their shards may have no majority.
+constexpr Duration kYieldMax = std::chrono::seconds(2);
+/// Between two pre-votes of who yields; by chance up to twice that.
+constexpr Duration kYieldPause = std::chrono::milliseconds(40);
+
+}  // namespace
+
+bool ReplaySpread::IsPreferred() const {
+  const auto& voters = raft_->members().voters;
+  return !voters.empty() && voters.front().id == raft_->self();
+}
+
+bool ReplaySpread::ExpectsToLead() const {
+  if (raft_->role() == raft::Role::kPrimary || raft_->role() == raft::Role::kCandidate) return true;
+  return IsPreferred() && !knew_primary_ && !was_refused_;
+}
+
+void ReplaySpread::Publish(bool is_stopped) {
+  if (raft_->primary() != ReplicaId()) knew_primary_ = true;
+  if (!raft_->HasLongReplay() || is_stopped || !ExpectsToLead()) {
+    awaited_.reset();
+  } else if (awaited_ == nullptr) {
+    awaited_ = replays_->Add();
+  }
+}
+
+std::optional<MonotonicTime> ReplaySpread::Yield(const raft::Message& message, MonotonicTime now,
+                                                 Random* random) {
+  if (raft_->role() != raft::Role::kPreCandidate || !raft_->HasLongReplay()) return std::nullopt;
+  const auto* reply = std::get_if<raft::VoteReply>(&message.body);
+  if (reply == nullptr || !reply->pre_vote) return std::nullopt;
+  if (!reply->granted) {
+    was_refused_ = true;
+    return std::nullopt;
+  }
+  if (IsPreferred() || knew_primary_) return std::nullopt;
+  if (replays_->count() < kReplaysAtOnce) return std::nullopt;
+  if (yields_until_ == kNever) yields_until_ = now + kYieldMax;
+  if (now >= yields_until_) return std::nullopt;
+  return now + kYieldPause + Duration(random->Below(kYieldPause.count()));
+}
+
+}  // namespace ringfort::replica
