@@ -20,6 +20,9 @@ class SharedBytes {
   /// Copies them.
   explicit SharedBytes(std::string_view bytes)
       : SharedBytes(Filled(bytes.size(), [bytes](char* to) { CopyInPieces(bytes, to); })) {}
+  /// Without a copy: `part` lies in `memory`, which nobody changes any more. It keeps all of that.
+  SharedBytes(const std::shared_ptr<char[]>& memory, std::string_view part)
+      : bytes_(memory, memory.get() + (part.data() - memory.get())), size_(part.size()) {}
   /// `fill(char*)` writes all `size` bytes.
   template <typename Fill>
   static SharedBytes Filled(std::size_t size, const Fill& fill) {

@@ -1,8 +1,11 @@
 // Spans of nearby records, one pread each; every record is checked by itself.
 #include "wal/entry_reader.h"
 
+#include <memory>
 #include <string>
 #include <utility>
+
+#include "base/pieces.h"
 
 namespace ringfort::wal {
 namespace {
@@ -35,16 +38,20 @@ Result<std::vector<raft::Entry>> ReadEntries(ShardId shard,
                                              const std::vector<PlacedEntry>& placed) {
   std::vector<raft::Entry> entries;
   entries.reserve(placed.size());
-  std::string buffer;
+  std::shared_ptr<char[]> buffer;
+  std::size_t buffer_bytes = 0;  // 0: there is none, or an entry has it.
   for (std::size_t first = 0; first < placed.size();) {
     const std::size_t length = SpanLength(placed, first);
     const Segment& segment = *placed[first].segment;
     const std::uint64_t start = placed[first].position.offset;
     const std::size_t span_bytes = EndOf(placed[first + length - 1]) - start;
-    if (buffer.size() < span_bytes) buffer.resize(span_bytes);
-    if (Status read = segment.file.ReadAt(start, buffer.data(), span_bytes); !read.ok())
-      return read;
-    const std::string_view span(buffer.data(), span_bytes);
+    const bool is_one_large = length == 1 && span_bytes >= kPieceBytes;
+    if (is_one_large || buffer_bytes < span_bytes) {
+      buffer = std::make_shared_for_overwrite<char[]>(span_bytes);
+      buffer_bytes = is_one_large ? 0 : span_bytes;
+    }
+    if (Status read = segment.file.ReadAt(start, buffer.get(), span_bytes); !read.ok()) return read;
+    const std::string_view span(buffer.get(), span_bytes);
     for (std::size_t i = first; i < first + length; ++i) {
       const std::string_view bytes = span.substr(placed[i].position.offset - start);
       const std::optional<Record> record = DecodeRecord(bytes, segment.seed);
@@ -57,7 +64,9 @@ Result<std::vector<raft::Entry>> ReadEntries(ShardId shard,
                           std::to_string(shard.value()) +
                           " should be there (let the node be replaced from its peers)");
       }
-      entries.push_back({record->term, record->index, record->kind, SharedBytes(record->payload)});
+      entries.push_back(
+          {record->term, record->index, record->kind,
+           is_one_large ? SharedBytes(buffer, record->payload) : SharedBytes(record->payload)});
     }
     first += length;
   }

@@ -124,7 +124,7 @@ Status File::ReadAt(std::uint64_t offset, char* out, std::size_t count) const {
 
 Status File::WriteAt(std::uint64_t offset, std::string_view bytes) {
   while (!bytes.empty()) {
-    const std::size_t piece = std::min(bytes.size(), kPieceBytes);
+    const std::size_t piece = std::min(bytes.size(), RoundUpToBlock(offset + kPieceBytes) - offset);
     const ssize_t put = disk_->Pwrite(fd_, bytes.data(), piece, static_cast<off_t>(offset));
     if (put < 0 && errno == EINTR) continue;
     if (put < 0) return IoError("write", path_, errno);
@@ -133,6 +133,27 @@ Status File::WriteAt(std::uint64_t offset, std::string_view bytes) {
     if (!bytes.empty()) YieldProcessor();
   }
   return Status::Ok();
+}
+
+Status File::WriteAt(std::uint64_t offset, std::span<const std::string_view> parts) {
+  if (parts.size() == 1) return WriteAt(offset, parts.front());
+  std::string seam;  // From `offset` on: a block in which one part ends and the next begins.
+  for (std::string_view part : parts) {
+    if (!seam.empty()) {
+      const std::size_t lacking = kBlockBytes - (offset + seam.size()) % kBlockBytes;
+      seam.append(part.substr(0, lacking));
+      if (part.size() < lacking) continue;
+      if (Status status = WriteAt(offset, seam); !status.ok()) return status;
+      offset += seam.size();
+      part.remove_prefix(lacking);
+    }
+    const std::size_t beyond_block = std::min(part.size(), (offset + part.size()) % kBlockBytes);
+    seam = part.substr(part.size() - beyond_block);
+    part.remove_suffix(beyond_block);
+    if (Status status = WriteAt(offset, part); !status.ok()) return status;
+    offset += part.size();
+  }
+  return WriteAt(offset, seam);
 }
 
 Status File::Truncate(std::uint64_t bytes) {

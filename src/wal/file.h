@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,12 @@
 #include "ringfort/status.h"
 
 namespace ringfort::wal {
+
+/// Before the kernel takes a write to a part of a block, it reads that block, unless it is cached.
+inline constexpr std::size_t kBlockBytes = 4096;
+constexpr std::uint64_t RoundUpToBlock(std::uint64_t bytes) {
+  return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+}
 
 /// The system calls that reach the disk. Thread-safe. Tests override them to fail or to stall.
 class Disk {
@@ -50,7 +57,9 @@ class File {
   /// All of the bytes, or an error; the end of the file is one. kCorruption: EIO twice at one
   /// place.
   Status ReadAt(std::uint64_t offset, char* out, std::size_t count) const;
+  /// Many bytes, or several parts, take several system calls. No two of them share a block.
   Status WriteAt(std::uint64_t offset, std::string_view bytes);
+  Status WriteAt(std::uint64_t offset, std::span<const std::string_view> parts);
   Status Truncate(std::uint64_t bytes);
   /// fdatasync.
   Status Sync();

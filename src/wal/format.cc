@@ -35,6 +35,18 @@ Status CheckHeaderSum(std::string_view bytes, std::size_t checksum_at) {
   return {Code::kCorruption, "the checksum of its header is wrong"};
 }
 
+/// With zeros in place of the checksum.
+void AppendRecordHeader(const Record& record, std::string* out) {
+  char header[kRecordHeaderBytes] = {};
+  header[8] = static_cast<char>(record.type);
+  header[9] = static_cast<char>(record.kind);
+  StoreLittle(header + 12, record.shard.value());
+  StoreLittle(header + 16, record.term.value());
+  StoreLittle(header + 24, record.index.value());
+  StoreLittle(header + 32, static_cast<std::uint32_t>(record.payload.size()));
+  out->append(header, sizeof(header));
+}
+
 }  // namespace
 
 std::string SegmentName(std::uint64_t sequence) {
@@ -108,9 +120,15 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
 
 void SealBatch(BatchHeader header, std::uint64_t seed, std::string* batch) {
   const std::string_view body = std::string_view(*batch).substr(kBatchHeaderBytes);
-  char* at = batch->data();
+  SealBatch(header, seed, {&body, 1}, batch->data());
+}
+
+void SealBatch(BatchHeader header, std::uint64_t seed, std::span<const std::string_view> body,
+               char* at) {
+  std::size_t body_bytes = 0;
+  for (const std::string_view part : body) body_bytes += part.size();
   StoreLittle(at, kBatchMagic);
-  StoreLittle(at + 4, static_cast<std::uint32_t>(body.size()));
+  StoreLittle(at + 4, static_cast<std::uint32_t>(body_bytes));
   StoreLittle(at + 8, header.segment);
   StoreLittle(at + 16, header.number);
   StoreLittle(at + 24, header.synced_through);
@@ -153,18 +171,19 @@ std::string_view RecordTypeName(RecordType type) {
 
 void AppendRecord(const Record& record, std::uint64_t seed, std::string* out) {
   const std::size_t start = out->size();
-  char header[kRecordHeaderBytes] = {};
-  header[8] = static_cast<char>(record.type);
-  header[9] = static_cast<char>(record.kind);
-  StoreLittle(header + 12, record.shard.value());
-  StoreLittle(header + 16, record.term.value());
-  StoreLittle(header + 24, record.index.value());
-  StoreLittle(header + 32, static_cast<std::uint32_t>(record.payload.size()));
-  out->append(header, sizeof(header));
+  AppendRecordHeader(record, out);
   AppendInPieces(record.payload, out);
   const std::string_view checked = std::string_view(*out).substr(start + 8);
   StoreLittle(out->data() + start, Hash64(checked, seed));
   out->resize(start + record.stored_bytes());
+}
+
+void AppendRecordWithoutPayload(const Record& record, std::uint64_t seed, std::string* out) {
+  const std::size_t start = out->size();
+  AppendRecordHeader(record, out);
+  const std::string_view checked[] = {std::string_view(*out).substr(start + 8), record.payload};
+  StoreLittle(out->data() + start, Hash64(checked, seed));
+  out->resize(start + record.stored_bytes() - record.payload.size());
 }
 
 std::optional<Record> DecodeRecord(std::string_view bytes, std::uint64_t seed) {

@@ -32,14 +32,17 @@
 // number and its salt: what an earlier use of the file left behind never counts, nor another node's
 // log, nor a value that a client has made to look like a batch [log.salt].
 //
-// One batch is one write and, unless durability is relaxed, one sync. The write carries 56 zero
-// bytes behind the batch, which the next one overwrites: a log that ends in anything else was torn.
-// The first batch of a segment begins with the state of every shard, so older segments are needed
-// only for the entries in them.
+// One batch is one write (a large one in pieces) and, unless durability is relaxed, one sync. The
+// write carries 56 zero bytes behind the batch, which the next one overwrites: a log that ends in
+// anything else was torn.
+// Where a write enters a new block, zeros fill the rest of that, too (decision 0060); no reader
+// needs them. The first batch of a segment begins with the state of every shard, so older segments
+// are needed only for the entries in them.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -100,6 +103,9 @@ struct BatchHeader {
 /// Writes the header over the first kBatchHeaderBytes of `batch`; fills in size and checksum of the
 /// body, which stands behind them.
 void SealBatch(BatchHeader header, std::uint64_t seed, std::string* batch);
+/// The same for a body in parts. The header is written to `at`.
+void SealBatch(BatchHeader header, std::uint64_t seed, std::span<const std::string_view> body,
+               char* at);
 /// None when no batch of the segment begins here. Only the header is checked.
 std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, const SegmentHeader& segment,
                                              std::uint64_t seed);
@@ -129,6 +135,8 @@ struct Record {
 };
 
 void AppendRecord(const Record& record, std::uint64_t seed, std::string* out);
+/// Only its header and its padding. The payload belongs between the two.
+void AppendRecordWithoutPayload(const Record& record, std::uint64_t seed, std::string* out);
 /// The record at the start of `bytes`, checked; none when it is not one. Its type or kind may be
 /// one that this program does not know: see CheckKnown. The payload points into `bytes`.
 std::optional<Record> DecodeRecord(std::string_view bytes, std::uint64_t seed);

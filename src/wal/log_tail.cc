@@ -10,17 +10,6 @@
 
 namespace ringfort::wal {
 
-void BatchBuilder::Start(std::uint64_t seed) {
-  bytes_.assign(kBatchHeaderBytes, '\0');
-  seed_ = seed;
-  records_.clear();
-}
-
-void BatchBuilder::Add(const Record& record) {
-  AppendRecord(record, seed_, &bytes_);
-  records_.emplace_back(record, record.payload.size()).first.payload = {};
-}
-
 LogTail::LogTail(std::shared_ptr<Directory> directory, SegmentPool& pool, SyncedNote note,
                  const Incarnation& incarnation, std::uint64_t next_batch,
                  std::function<void()> on_step)
@@ -54,9 +43,8 @@ Status LogTail::MakeRoom(std::uint64_t body_bytes,
 
 Result<File> LogTail::TakeFile(std::uint64_t state_bytes, std::uint64_t body_bytes) {
   const auto take = [&](std::uint64_t room) {
-    constexpr std::uint64_t kGranule = 4096;
     const std::uint64_t bytes = kSegmentHeaderBytes + kBatchHeaderBytes + state_bytes + room;
-    return pool_.Take((bytes + kGranule - 1) / kGranule * kGranule);
+    return pool_.Take(RoundUpToBlock(bytes));
   };
   // The states of thousands of replicas may fill a small segment: each batch would begin another.
   if (state_bytes / 2 > body_bytes) {
@@ -82,8 +70,10 @@ Status LogTail::BeginSegment(std::uint64_t state_bytes, std::uint64_t body_bytes
     std::random_device device;
     header.salt = std::uniform_int_distribution<std::uint64_t>()(device);
   }
+  std::string blocks = EncodeSegmentHeader(header);
+  blocks.resize(RoundUpToBlock(blocks.size()));
   // The header lasts before the file gets its name, so a file of that name has a good header.
-  if (Status status = file->WriteAt(0, EncodeSegmentHeader(header)); !status.ok()) return status;
+  if (Status status = file->WriteAt(0, blocks); !status.ok()) return status;
   if (Status status = file->Sync(); !status.ok()) return status;
   on_step_();
   const std::string spare = std::filesystem::path(file->path()).filename().string();
@@ -98,22 +88,20 @@ Status LogTail::BeginSegment(std::uint64_t state_bytes, std::uint64_t body_bytes
 }
 
 Result<std::uint64_t> LogTail::Write(BatchBuilder* batch, bool sync) {
-  std::string& bytes = batch->bytes_;
   BatchHeader header;
   header.segment = segment_->header.sequence;
   header.number = next_batch_;
   header.synced_through = synced_through_;
-  header.records = static_cast<std::uint32_t>(batch->records_.size());
-  SealBatch(header, segment_->seed, &bytes);
-  const std::uint64_t batch_bytes = bytes.size();
-  const std::uint64_t left = segment_->header.segment_bytes - position_;
-  RF_CHECK(batch_bytes <= left);
-  bytes.resize(std::min(batch_bytes + kTerminatorBytes, left));
-  Status written = segment_->file.WriteAt(position_, bytes);
-  bytes.resize(batch_bytes);
+  const std::uint64_t end = position_ + batch->size_bytes();
+  RF_CHECK(end <= segment_->header.segment_bytes);
+  // A block that no write has reached yet is written whole, or the kernel would read it first.
+  std::uint64_t zeros_end = end + kTerminatorBytes;
+  if (zeros_end > RoundUpToBlock(position_ + kTerminatorBytes))
+    zeros_end = RoundUpToBlock(zeros_end);
+  const std::uint64_t zeros = std::min(zeros_end, segment_->header.segment_bytes) - end;
+  Status written = segment_->file.WriteAt(position_, batch->Seal(header, zeros));
   if (!written.ok()) return written;
-  const std::uint64_t offset = position_;
-  position_ += batch_bytes;
+  const std::uint64_t offset = std::exchange(position_, end);
   ++next_batch_;
   if (sync) {
     if (Status synced = Sync(); !synced.ok()) return synced;

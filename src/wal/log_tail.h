@@ -6,46 +6,16 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/ids.h"
 #include "ringfort/status.h"
+#include "wal/batch_builder.h"
 #include "wal/format.h"
 #include "wal/segment.h"
 #include "wal/segment_pool.h"
 #include "wal/synced_note.h"
 
 namespace ringfort::wal {
-
-/// Collects the records of one batch in a buffer that is used again for the next one.
-class BatchBuilder {
- public:
-  /// Forgets what was collected. `seed` is that of the segment that the batch will be in.
-  void Start(std::uint64_t seed);
-  void Add(const Record& record);
-
-  /// Calls `visit(record, offset)` for each that was added, with its offset in the batch.
-  template <typename Visit>
-  void ForEach(const Visit& visit) const {
-    std::size_t offset = kBatchHeaderBytes;
-    for (auto [record, payload_bytes] : records_) {
-      record.payload = std::string_view(bytes_).substr(offset + kRecordHeaderBytes, payload_bytes);
-      visit(record, offset);
-      offset += record.stored_bytes();
-    }
-  }
-
- private:
-  friend class LogTail;
-
-  std::string bytes_;
-  std::uint64_t seed_ = 0;
-  /// Each without its payload, and the size of that: bytes_ may move while it grows.
-  std::vector<std::pair<Record, std::size_t>> records_;
-};
 
 /// One thread. After an error nothing more may be written: what the disk holds is unknown.
 class LogTail {

@@ -38,7 +38,7 @@ Status CheckOptions(const Options& options) {
     return {Code::kInvalidArgument, "the log needs the incarnation of its node"};
   }
   if (options.segment_bytes < kSegmentBytesMin || options.segment_bytes > kSegmentBytesMax ||
-      options.segment_bytes % 4096 != 0) {
+      options.segment_bytes % kBlockBytes != 0) {
     return {Code::kInvalidArgument,
             "a segment of the log must have 64 KiB to 4 GiB, in steps of 4 "
             "KiB, not " +

@@ -1,6 +1,6 @@
 ringfort_test(unit_wal
   SOURCES damage_test.cc format_test.cc identity_file_test.cc log_reader_test.cc recovery_test.cc
-          scratch_log.cc wal_test.cc
+          scratch_log.cc wal_test.cc writes_test.cc
   LINKS ringfort_wal)
 
 # Not a test: cost of a group commit. Run it by hand, in a release build.

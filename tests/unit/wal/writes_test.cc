@@ -1,0 +1,92 @@
+// What the log hands to the kernel: the right bytes, in calls that need no read (decision 0060).
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "tests/unit/wal/scratch_log.h"
+
+namespace ringfort::wal {
+namespace {
+
+/// Plays a page cache that has nothing of a file when the log begins to write a segment into it.
+class ColdDisk : public UnsyncedDisk {
+ public:
+  ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) override {
+    const std::string name =
+        std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd)).filename();
+    if (name.starts_with(kSegmentPrefix) || name.starts_with(kSparePrefix)) {
+      ++writes;
+      if (offset == 0) cached_.clear();
+      const auto begin = static_cast<std::size_t>(offset);
+      for (std::size_t block = begin - begin % kBlockBytes; block < begin + count;
+           block += kBlockBytes) {
+        const bool is_whole = begin <= block && block + kBlockBytes <= begin + count;
+        if (cached_.insert(block).second && !is_whole) ++reads;
+      }
+    }
+    return Disk::Pwrite(fd, bytes, count, offset);
+  }
+
+  int writes = 0;
+  int reads = 0;
+
+ private:
+  std::set<std::size_t> cached_;
+};
+
+class LogWritesTest : public ::testing::Test {
+ protected:
+  void SetUp() override { Reopen(); }
+  void Reopen() {
+    wal_.reset();
+    Options options = SmallLog(scratch_.PathOf("log"), &disk_);
+    options.segment_bytes = 1 << 20;
+    wal_ = Wal::Open(options).value();
+  }
+
+  const ShardId shard_{1};
+  const ScratchDir scratch_;
+  ColdDisk disk_;
+  std::unique_ptr<Wal> wal_;
+};
+
+TEST_F(LogWritesTest, OfAnySizeNeedNoReadAndAreFoundAgain) {
+  Random random(1);
+  std::vector<raft::Entry> written;
+  for (int batch = 0; batch < 300; ++batch) {
+    std::vector<storage::LogUpdate> updates(1 + random.Below(4));
+    for (storage::LogUpdate& update : updates) {
+      update = OneEntry(shard_, 1, written.size() + 1, random.Below(800'000) >> random.Below(12));
+      if (random.OneIn(3)) update.hard_state = raft::HardState{Term(1), {}, false, ReplicaId(1)};
+      written.push_back(update.entries.front());
+    }
+    ASSERT_TRUE(AppendAndWait(*wal_, std::move(updates)).ok());
+  }
+  EXPECT_GT(disk_.writes, 300);
+  EXPECT_EQ(disk_.reads, 0);
+  const auto holds_them = [&] {
+    return wal_->Read(shard_, LogIndex(1), LogIndex(written.size()), SIZE_MAX).value() == written;
+  };
+  EXPECT_TRUE(holds_them());
+  Reopen();
+  EXPECT_FALSE(wal_->TakeRecovery().suspect);
+  EXPECT_TRUE(holds_them());
+}
+
+// Between two calls, the end of the process alone would tear it.
+TEST_F(LogWritesTest, OfUpToAPieceAreOneCall) {
+  const int before = disk_.writes;
+  constexpr int kBatches = 14;
+  for (int i = 1; i <= kBatches; ++i) {
+    ASSERT_TRUE(AppendAndWait(*wal_, {OneEntry(shard_, 1, i, kPieceBytes - 200)}).ok());
+  }
+  EXPECT_EQ(disk_.writes - before, kBatches);
+}
+
+}  // namespace
+}  // namespace ringfort::wal
