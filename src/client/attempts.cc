@@ -47,8 +47,9 @@ wire::RequestView Stamp(Call* call, MapVersion map) {
     point.shard = ShardId(call->request.shard());
     point.timeout_ms = timeout_ms;
     if (session != nullptr) {
-      point.put = {session->id, call->sequence, session->window.first_unanswered(),
-                   point.put->value};
+      point.put->session = session->id;
+      point.put->sequence = call->sequence;
+      point.put->first_unanswered = session->window.first_unanswered();
     }
     return point;
   }

@@ -278,7 +278,7 @@ wire::PointRequest PointGetOf(const Key& key) {
 std::optional<wire::PointRequest> PointPutOf(const Key& key, std::string_view value,
                                              const PutOptions& options) {
   const bool says_more = options.if_absent || options.if_version || options.ttl || options.keep_ttl;
-  if (says_more || value.size() > wire::kPointValueBytesMax) return std::nullopt;
+  if (says_more) return std::nullopt;
   wire::PointRequest point = PointGetOf(key);
   point.put.emplace().value = value;
   return point;
@@ -289,7 +289,7 @@ void FillPut(const Key& key, std::string_view value, const PutOptions& options,
   proto::Operation* put = request->mutable_write()->add_operations();
   put->set_kind(proto::Operation::PUT);
   FillKey(key, put->mutable_key());
-  put->set_value(value.data(), value.size());
+  put->mutable_value()->assign(value);
   FillCondition({.if_absent = options.if_absent, .if_version = options.if_version}, put);
   FillExpiry(options.ttl, options.keep_ttl, put);
 }
@@ -343,7 +343,7 @@ std::optional<ScanBounds> BoundsOf(const ScanRange& range) {
 void FillScan(std::string_view shard_key, const ScanBounds& bounds, bool reverse,
               const ScanOptions& options, proto::Request* request) {
   proto::Scan* scan = request->mutable_scan();
-  scan->set_shard_key(shard_key.data(), shard_key.size());
+  scan->mutable_shard_key()->assign(shard_key);
   scan->set_begin(bounds.begin);
   if (bounds.end) scan->set_end(*bounds.end);
   scan->set_reverse(reverse);

@@ -25,7 +25,7 @@ Status CheckScan(const ScanRange& range, const ScanOptions& options);
 
 /// With views of the key.
 wire::PointRequest PointGetOf(const Key& key);
-/// Likewise. None: the value is too large, or the options say more than a point request can.
+/// Likewise. None: the options say more than a point request can.
 std::optional<wire::PointRequest> PointPutOf(const Key& key, std::string_view value,
                                              const PutOptions& options);
 

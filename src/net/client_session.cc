@@ -327,9 +327,14 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
 }
 
 bool ClientSession::TakePoint(const wire::Frame& frame) {
-  const std::optional<wire::PointRequest> point = wire::DecodePointRequest(frame.payload);
+  std::optional<wire::PointRequest> point = wire::DecodePointRequest(frame.payload);
   if (!point) return false;
   if (const std::optional<std::uint64_t> ticket = Enter(frame, /*is_scan=*/false)) {
+    SharedBytes value;
+    if (point->has_large_value()) {
+      value = connection_->Share(point->put->value);
+      point->put->shared_value = &value;
+    }
     points_.Add(*ticket, *point);
   } else {
     OnPassedOver(frame.request_id);

@@ -160,6 +160,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Writes what was sent now, not at the end of the turn.
   void Flush() { StartWrite(); }
 
+  /// Inside OnFrames, or while it is paused there: as FrameReader::Share.
+  [[nodiscard]] SharedBytes Share(std::string_view part) const { return frames_.Share(part); }
   /// Inside OnFrames: reads no more until Resume(), which must come, and may come from any thread.
   void Pause() { paused_ = true; }
   void Resume();

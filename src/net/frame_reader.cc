@@ -30,16 +30,29 @@ std::span<char> FrameReader::Room() {
     std::memmove(buffer_.get(), buffer_.get() + begin_, end_ - begin_);
     end_ -= begin_;
     begin_ = 0;
-  } else if (end_ == capacity_ && !Reallocate(std::clamp(wanted_bytes_, capacity_ + buffer_bytes_,
-                                                         kGrowthMax * capacity_))) {
+  } else if (end_ == capacity_ && !Reallocate(GrownBytes())) {
     return {};
   }
   return {buffer_.get() + end_, capacity_ - end_};
 }
 
+std::size_t FrameReader::GrownBytes() const {
+  // The last step is the longest, so that little is copied. It ends just where the frame does.
+  std::size_t bytes = std::max(wanted_bytes_, capacity_ + 1);
+  while (bytes > kGrowthMax * capacity_) bytes = (bytes + kGrowthMax - 1) / kGrowthMax;
+  return bytes;
+}
+
+SharedBytes FrameReader::Share(std::string_view part) const {
+  const bool is_given_up = begin_ == end_ && capacity_ > kept_bytes_;  // By the next Room.
+  return is_given_up && part.size() > capacity_ / 2 ? SharedBytes(buffer_, part)
+                                                    : SharedBytes(part);
+}
+
 bool FrameReader::Reallocate(std::size_t bytes) {
   if (!memory_.Cover(bytes - buffer_bytes_)) return false;
-  auto larger = std::make_unique_for_overwrite<char[]>(bytes);
+  // Not in one block with its count: that would take the next of the allocator's sizes.
+  std::shared_ptr<char[]> larger = std::make_unique_for_overwrite<char[]>(bytes);
   CopyInPieces({buffer_.get() + begin_, end_ - begin_}, larger.get());
   buffer_ = std::move(larger);
   capacity_ = bytes;

@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "base/byte_budget.h"
+#include "base/bytes.h"
 #include "ringfort/status.h"
 #include "wire/frame.h"
 
@@ -30,6 +32,9 @@ class FrameReader {
   Status Cut(std::size_t frames_max, std::size_t frame_bytes_max);
   /// Their payloads are good until the next call of Room.
   [[nodiscard]] std::span<const wire::Frame> frames() const { return frames_; }
+  /// A part of one of those payloads, to be kept. It is not copied where it fills more than half of
+  /// a buffer that is not used again.
+  [[nodiscard]] SharedBytes Share(std::string_view part) const;
 
   /// The frame for which there is no memory is thrown away as it comes. Returns the id of its
   /// request.
@@ -49,13 +54,15 @@ class FrameReader {
   void Release();
 
  private:
+  /// The next size of a buffer that is too small for its frame.
+  [[nodiscard]] std::size_t GrownBytes() const;
   bool Reallocate(std::size_t bytes);
 
   const std::size_t buffer_bytes_;
   std::size_t kept_bytes_;
-  /// Read and not yet cut: buffer_[begin_, end_).
   BudgetShare memory_;
-  std::unique_ptr<char[]> buffer_;
+  /// Read and not yet cut: buffer_[begin_, end_).
+  std::shared_ptr<char[]> buffer_;
   std::size_t capacity_ = 0;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;

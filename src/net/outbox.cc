@@ -16,6 +16,9 @@ namespace {
 constexpr std::size_t kChunkBytes = std::size_t{32} << 10;
 /// A payload from here on is worth a string of its own.
 constexpr std::size_t kOwnStringBytes = std::size_t{16} << 10;
+/// A frame from here on is not encoded into a chunk, whose string would first fill the room with
+/// zeros.
+constexpr std::size_t kLargeFrameBytes = std::size_t{64} << 10;
 /// How much memory a connection keeps for its next chunk.
 constexpr std::size_t kSpareBytesMax = 2 * kChunkBytes;
 /// Beyond what may wait.
@@ -43,8 +46,15 @@ std::string* Outbox::OpenChunk() {
 
 Sent Outbox::Append(wire::FrameType type, std::uint64_t request_id,
                     const google::protobuf::MessageLite& message) {
-  if (IsFull(message.ByteSizeLong() + wire::kFrameHeaderBytes)) return Sent::kFull;
-  return AppendFrame(type, request_id, message);
+  const std::size_t bytes = message.ByteSizeLong();
+  if (IsFull(bytes + wire::kFrameHeaderBytes)) return Sent::kFull;
+  if (bytes < kLargeFrameBytes) return AppendFrame(type, request_id, message);
+  if (bytes > limits::kFrameMax - wire::kFrameHeaderBytes) return Sent::kTooLarge;
+  ByteRope payload;
+  payload.Append(SharedBytes::Filled(bytes, [&message](char* begin) {
+    message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(begin));
+  }));
+  return AppendFrame(type, request_id, std::move(payload));
 }
 
 Sent Outbox::AppendReserved(wire::FrameType type, std::uint64_t request_id,
@@ -83,6 +93,11 @@ Sent Outbox::Append(wire::FrameType type, std::uint64_t request_id, ByteRope pay
   const std::size_t bytes = payload.size();
   if (bytes > limits::kFrameMax - wire::kFrameHeaderBytes) return Sent::kTooLarge;
   if (IsFull(bytes + wire::kFrameHeaderBytes)) return Sent::kFull;
+  return AppendFrame(type, request_id, std::move(payload));
+}
+
+Sent Outbox::AppendFrame(wire::FrameType type, std::uint64_t request_id, ByteRope payload) {
+  const std::size_t bytes = payload.size();
   appended_bytes_ += wire::kFrameHeaderBytes + bytes;
   std::string* chunk = OpenChunk();
   if (bytes < kOwnStringBytes) {
@@ -92,31 +107,36 @@ Sent Outbox::Append(wire::FrameType type, std::uint64_t request_id, ByteRope pay
   wire::AppendFrameHeader(chunk, type, request_id, payload.views());
   std::move(payload).TakeApart([this](auto piece) {
     if constexpr (std::is_same_v<decltype(piece), std::string>) {
-      waiting_.push_back({std::move(piece), {}});
+      if (piece.size() < kOwnStringBytes) {
+        if (!piece.empty()) OpenChunk()->append(piece);
+        return;
+      }
+      waiting_.emplace_back().own.swap(piece);
     } else {
       waiting_.push_back({{}, std::move(piece)});
     }
+    open_ = false;
   });
-  open_ = false;
   return Sent::kQueued;
 }
 
 template <typename Message>
-Sent Outbox::AppendPoint(std::uint64_t request_id, const Message& message) {
+Sent Outbox::AppendPoint(wire::FrameType type, std::uint64_t request_id, const Message& message) {
   const std::size_t bytes = wire::kFrameHeaderBytes + wire::PayloadBytes(message);
   if (bytes > limits::kFrameMax) return Sent::kTooLarge;
   if (IsFull(bytes)) return Sent::kFull;
+  if (bytes >= kLargeFrameBytes) return AppendFrame(type, request_id, wire::EncodePayload(message));
   wire::AppendPointFrame(OpenChunk(), request_id, message);
   appended_bytes_ += bytes;
   return Sent::kQueued;
 }
 
 Sent Outbox::Append(std::uint64_t request_id, const wire::PointRequest& point) {
-  return AppendPoint(request_id, point);
+  return AppendPoint(wire::FrameType::kRequest, request_id, point);
 }
 
 Sent Outbox::Append(std::uint64_t request_id, const wire::GotEntry& got) {
-  return AppendPoint(request_id, got);
+  return AppendPoint(wire::FrameType::kResponse, request_id, got);
 }
 
 Sent Outbox::AppendEncoded(std::string_view frames) {

@@ -90,9 +90,10 @@ class Outbox {
   /// Whether a frame of so many bytes finds no room.
   [[nodiscard]] bool IsFull(std::size_t bytes);
   template <typename Message>
-  Sent AppendPoint(std::uint64_t request_id, const Message& message);
+  Sent AppendPoint(wire::FrameType type, std::uint64_t request_id, const Message& message);
   Sent AppendFrame(wire::FrameType type, std::uint64_t request_id,
                    const google::protobuf::MessageLite& message);
+  Sent AppendFrame(wire::FrameType type, std::uint64_t request_id, ByteRope payload);
   /// The chunk that small frames go to.
   std::string* OpenChunk();
 

@@ -67,7 +67,7 @@ Status StateMachine::NotePrevious(const wire::Operation& operation, Batch* batch
   }
   previous.set_found(true);
   previous.set_version(value->version.value());
-  previous.set_value(value->user.data(), value->user.size());
+  previous.mutable_value()->assign(value->user);
   if (value->expires_at != ShardTime()) {
     previous.set_ttl_ms((value->expires_at - staged_times_.shard) / 1000 + 1);
   }

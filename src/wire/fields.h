@@ -9,7 +9,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <protozero/pbf_reader.hpp>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/byte_rope.h"
 #include "base/bytes.h"
@@ -137,5 +139,19 @@ struct FieldWriter {
 
   Sink sink;
 };
+
+/// What `write(FieldWriter&)` writes, each of the two times that it is called. Large SharedBytes
+/// are not copied.
+ByteRope EncodeAsRope(const auto& write) {
+  FieldWriter<CountingSink> counter;
+  write(counter);
+  std::string own(counter.sink.bytes() - counter.sink.shared_bytes(), '\0');
+  ByteRope rope;
+  FieldWriter<MemorySink> writer{MemorySink(counter.sink, own.data(), &rope)};
+  write(writer);
+  own.resize(writer.sink.bytes());
+  *rope.end() = std::move(own);
+  return rope;
+}
 
 }  // namespace ringfort::wire

@@ -2,17 +2,13 @@
 
 #include <protozero/exception.hpp>
 
+#include "base/pieces.h"
 #include "ringfort/limits.h"
 #include "wire/fields.h"
 #include "wire/frame.h"
 
 namespace ringfort::wire {
 namespace {
-
-static_assert(kPointValueBytesMax <= limits::kValueMax);
-/// With room for all fields around the keys and the value.
-constexpr std::size_t kPointBytesMax =
-    limits::kShardKeyMax + limits::kSortKeyMax + kPointValueBytesMax + 128;
 
 /// The answer to a put.
 struct PointWritten {
@@ -26,15 +22,19 @@ bool IsNext(FieldReader* in, std::uint32_t tag) {
 // Each of these returns false at a field that does not belong there. DecodePoint finds those that
 // they leave unread.
 
+/// The fields of a request are few. No time goes to one that repeats them without end.
+constexpr int kFieldsMax = 4;
+
 bool ReadPointKey(FieldReader in, PointRequest* out) {
-  while (in.next()) {
+  for (int i = 0; i < kFieldsMax && in.next(); ++i) {
     switch (in.tag_and_type()) {
       case BytesTag(proto::Key::kShardKeyFieldNumber): out->shard_key = ReadBytes(&in); break;
       case BytesTag(proto::Key::kSortKeyFieldNumber): out->sort_key = ReadBytes(&in); break;
       default: return false;
     }
   }
-  return true;
+  return out->shard_key.size() <= limits::kShardKeyMax &&
+         out->sort_key.size() <= limits::kSortKeyMax;
 }
 
 bool ReadPointGet(FieldReader in, PointRequest* out) {
@@ -43,7 +43,7 @@ bool ReadPointGet(FieldReader in, PointRequest* out) {
 }
 
 bool ReadPointOperation(FieldReader in, PointRequest* out) {
-  while (in.next()) {
+  for (int i = 0; i < kFieldsMax && in.next(); ++i) {
     switch (in.tag_and_type()) {
       case BytesTag(proto::Operation::kValueFieldNumber): out->put->value = ReadBytes(&in); break;
       case BytesTag(proto::Operation::kKeyFieldNumber):
@@ -58,7 +58,7 @@ bool ReadPointOperation(FieldReader in, PointRequest* out) {
 bool ReadPointPut(FieldReader in, PointRequest* out) {
   using Proto = proto::Write;
   PointPut& put = out->put.emplace();
-  while (in.next()) {
+  for (int i = 0; i < kFieldsMax && in.next(); ++i) {
     switch (in.tag_and_type()) {
       case VarintTag(Proto::kSessionFieldNumber): put.session = SessionId(in.get_uint64()); break;
       case VarintTag(Proto::kSequenceFieldNumber): put.sequence = Sequence(in.get_uint64()); break;
@@ -66,17 +66,18 @@ bool ReadPointPut(FieldReader in, PointRequest* out) {
         put.first_unanswered = Sequence(in.get_uint64());
         break;
       case BytesTag(Proto::kOperationsFieldNumber):
-        if (!ReadPointOperation(in.get_message(), out)) return false;
-        break;
+        // The last field: a write of many is not read to its end in vain.
+        return ReadPointOperation(in.get_message(), out) && !in.next() &&
+               put.value.size() <= limits::kValueMax;
       default: return false;
     }
   }
-  return put.value.size() <= kPointValueBytesMax;
+  return false;
 }
 
 bool ReadPoint(FieldReader in, PointRequest* out) {
   using Proto = proto::Request;
-  while (in.next()) {
+  for (int i = 0; i < kFieldsMax && in.next(); ++i) {
     switch (in.tag_and_type()) {
       case VarintTag(Proto::kMapVersionFieldNumber): out->map_version = in.get_uint64(); break;
       case VarintTag(Proto::kShardFieldNumber): out->shard = ShardId(in.get_uint32()); break;
@@ -122,7 +123,17 @@ bool ReadPoint(FieldReader in, PointWritten* out) {
   return true;
 }
 
-void WritePoint(const PointRequest& point, auto& out) {
+std::string_view ValueOf(const PointRequest& point) {
+  return point.put ? point.put->value : std::string_view();
+}
+
+SharedBytes ShareValue(const PointRequest& point) {
+  const bool is_shared = point.put && point.put->shared_value != nullptr;
+  return is_shared ? *point.put->shared_value : SharedBytes(ValueOf(point));
+}
+
+// `value` is the message's: as a view, or as SharedBytes.
+void WritePoint(const PointRequest& point, const auto& value, auto& out) {
   using Proto = proto::Request;
   const auto write_key = [&point](auto& key) {
     key.Bytes(proto::Key::kShardKeyFieldNumber, point.shard_key);
@@ -142,20 +153,28 @@ void WritePoint(const PointRequest& point, auto& out) {
     write.Varint(proto::Write::kFirstUnansweredFieldNumber, put.first_unanswered.value());
     write.Message(proto::Write::kOperationsFieldNumber, [&](auto& operation) {
       operation.Message(proto::Operation::kKeyFieldNumber, write_key);
-      operation.Bytes(proto::Operation::kValueFieldNumber, put.value);
+      operation.Bytes(proto::Operation::kValueFieldNumber, value);
     });
   });
 }
 
-void WritePoint(const GotEntry& got, auto& out) {
-  out.Message(proto::Response::kGotFieldNumber, [&got](auto& body) {
-    body.Message(proto::Got::kEntriesFieldNumber, [&got](auto& entry) {
+void WritePoint(const GotEntry& got, const auto& value, auto& out) {
+  out.Message(proto::Response::kGotFieldNumber, [&](auto& body) {
+    body.Message(proto::Got::kEntriesFieldNumber, [&](auto& entry) {
       entry.Varint(proto::Entry::kFoundFieldNumber, got.version == LogIndex() ? 0 : 1);
-      entry.Bytes(proto::Entry::kValueFieldNumber, got.value);
+      entry.Bytes(proto::Entry::kValueFieldNumber, value);
       entry.Varint(proto::Entry::kVersionFieldNumber, got.version.value());
       entry.Varint(proto::Entry::kTtlMsFieldNumber, got.ttl_ms);
     });
   });
+}
+
+void WritePoint(const PointRequest& point, auto& out) {
+  WritePoint(point, ValueOf(point), out);
+}
+
+void WritePoint(const GotEntry& got, auto& out) {
+  WritePoint(got, got.value, out);
 }
 
 void WritePoint(const PointWritten& put, auto& out) {
@@ -200,14 +219,15 @@ proto::Key* FillPut(const PointPut& put, proto::Write* write) {
   write->set_sequence(put.sequence.value());
   write->set_first_unanswered(put.first_unanswered.value());
   proto::Operation* operation = write->add_operations();
-  if (!put.value.empty()) operation->set_value(put.value.data(), put.value.size());
+  if (!put.value.empty()) AppendInPieces(put.value, operation->mutable_value());
   return operation->mutable_key();
 }
 
+/// Those that are kept inline.
 void ForEachView(auto& point, const auto& visit) {
   visit(point.shard_key);
   visit(point.sort_key);
-  if (point.put) visit(point.put->value);
+  if (point.put && !point.has_large_value()) visit(point.put->value);
 }
 
 /// The keys and the value follow each other from `next` on.
@@ -221,7 +241,6 @@ void SetViews(const char* next, PointRequest* point) {
 }  // namespace
 
 [[gnu::flatten]] std::optional<PointRequest> DecodePointRequest(std::string_view request) {
-  if (request.size() > kPointBytesMax) return std::nullopt;
   return DecodePoint<PointRequest>(request);
 }
 
@@ -232,8 +251,8 @@ proto::Request RequestOf(const PointRequest& point) {
   request.set_timeout_ms(point.timeout_ms);
   proto::Key* key =
       point.put ? FillPut(*point.put, request.mutable_write()) : request.mutable_get()->add_keys();
-  key->set_shard_key(point.shard_key.data(), point.shard_key.size());
-  if (!point.sort_key.empty()) key->set_sort_key(point.sort_key.data(), point.sort_key.size());
+  key->mutable_shard_key()->assign(point.shard_key);
+  if (!point.sort_key.empty()) key->mutable_sort_key()->assign(point.sort_key);
   return request;
 }
 
@@ -256,11 +275,16 @@ Write WriteOf(const PointRequest& point) {
   AppendAsFrame(out, FrameType::kRequest, request_id, point);
 }
 
+ByteRope EncodePayload(const PointRequest& point) {
+  return EncodeAsRope(
+      [&point, value = ShareValue(point)](auto& out) { WritePoint(point, value, out); });
+}
+
 void FillEntry(const GotEntry& got, proto::Entry* entry) {
   entry->set_found(got.version != LogIndex());
   entry->set_version(got.version.value());
   entry->set_ttl_ms(got.ttl_ms);
-  if (!got.value.empty()) entry->set_value(got.value.data(), got.value.size());
+  if (!got.value.empty()) entry->mutable_value()->assign(got.value);
 }
 
 proto::Response ResponseOf(const GotEntry& got) {
@@ -278,6 +302,11 @@ proto::Response ResponseOf(const GotEntry& got) {
   AppendAsFrame(out, FrameType::kResponse, request_id, got);
 }
 
+ByteRope EncodePayload(const GotEntry& got) {
+  return EncodeAsRope(
+      [&got, value = SharedBytes(got.value)](auto& out) { WritePoint(got, value, out); });
+}
+
 [[gnu::flatten]] std::optional<GotEntry> DecodeGot(std::string_view response) {
   return DecodePoint<GotEntry>(response);
 }
@@ -288,7 +317,12 @@ proto::Response ResponseOf(const GotEntry& got) {
 }
 
 OwnedPointRequest::OwnedPointRequest(const PointRequest& point) : PointRequest(point) {
-  bytes_.reserve(shard_key.size() + sort_key.size() + (put ? put->value.size() : 0));
+  if (put) put->shared_value = has_large_value() ? &large_value_ : nullptr;
+  if (has_large_value()) {
+    large_value_ = ShareValue(point);
+    put->value = large_value_.view();
+  }
+  bytes_.reserve(shard_key.size() + sort_key.size() + ValueOf(point).size() - large_value_.size());
   ForEachView(point, [this](std::string_view view) {
     bytes_.insert(bytes_.end(), view.begin(), view.end());
   });
@@ -303,7 +337,11 @@ void PointRequests::Add(std::uint64_t id, const PointRequest& point) {
   }
   kept_.push_back({id, point, bytes_.size()});
   ForEachView(point, [this](std::string_view view) { bytes_.append(view); });
-  if (point.put) has_put_ = true;
+  if (!point.put) return;
+  has_put_ = true;
+  PointPut& put = *kept_.back().point.put;
+  put.shared_value = nullptr;
+  if (point.has_large_value()) put.value = large_values_.emplace_back(ShareValue(point)).view();
 }
 
 PointRequest PointRequests::operator[](std::size_t i) const {

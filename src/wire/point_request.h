@@ -11,22 +11,26 @@
 #include <string_view>
 #include <vector>
 
+#include "base/byte_rope.h"
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "ringfort/client.pb.h"
 #include "wire/command_codec.h"
 
 namespace ringfort::wire {
 
-/// To copy a larger value costs more than protobuf's objects do.
-inline constexpr std::size_t kPointValueBytesMax = 4096;
+/// Up to here a value is kept beside its keys. A larger one is kept as SharedBytes.
+inline constexpr std::size_t kInlineValueBytesMax = 4096;
 
 /// What a put has beside its key: a proto::Write of one PUT, without condition or time to live.
 struct PointPut {
   SessionId session;
   Sequence sequence;
   Sequence first_unanswered;
-  /// At most kPointValueBytesMax.
+  /// At most limits::kValueMax.
   std::string_view value;
+  /// The same bytes, for who would copy them otherwise. May be null.
+  const SharedBytes* shared_value = nullptr;
 };
 
 /// A proto::Request for one key, without a trace. Keys and value are views.
@@ -38,6 +42,10 @@ struct PointRequest {
   std::string_view sort_key;
   /// None: it is a linearizable get.
   std::optional<PointPut> put = {};
+
+  [[nodiscard]] bool has_large_value() const {
+    return put && put->value.size() > kInlineValueBytesMax;
+  }
 };
 
 /// None: the bytes are another request, or none, or not as short as they could be. Protobuf judges
@@ -49,6 +57,8 @@ Write WriteOf(const PointRequest& point);
 /// The size of that request, and a frame with the bytes that protobuf would make of it.
 std::size_t PayloadBytes(const PointRequest& point);
 void AppendPointFrame(std::string* out, std::uint64_t request_id, const PointRequest& point);
+/// That frame's payload, with a large value as a piece of its own.
+ByteRope EncodePayload(const PointRequest& point);
 
 /// What a get has found of one key: a proto::Entry.
 struct GotEntry {
@@ -67,6 +77,7 @@ proto::Response ResponseOf(const GotEntry& got);
 /// has at most limits::kValueMax bytes.
 std::size_t PayloadBytes(const GotEntry& got);
 void AppendPointFrame(std::string* out, std::uint64_t request_id, const GotEntry& got);
+ByteRope EncodePayload(const GotEntry& got);
 
 /// Of the answer to a get, and to a put. None: the bytes are an error, say more than that, or are
 /// not as short as they could be. Protobuf judges those.
@@ -82,6 +93,7 @@ class OwnedPointRequest : public PointRequest {
 
  private:
   boost::container::small_vector<char, 160> bytes_;
+  SharedBytes large_value_;
 };
 
 /// Those that came together, with copies of their keys and values. Its const functions are
@@ -103,11 +115,13 @@ class PointRequests {
   struct Kept {
     std::uint64_t id;
     /// Of its views only the sizes count: the bytes follow each other in bytes_, from `begin` on.
+    /// Only the view of a large value is good: it points into large_values_.
     PointRequest point;
     std::size_t begin;
   };
   std::vector<Kept> kept_;
   std::string bytes_;
+  std::vector<SharedBytes> large_values_;
   bool has_put_ = false;
 };
 

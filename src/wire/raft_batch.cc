@@ -308,15 +308,7 @@ Status CheckMessage(const raft::Message& message) {
 }  // namespace
 
 [[gnu::flatten]] ByteRope EncodeBatch(std::span<const ShardMessage> messages) {
-  FieldWriter<CountingSink> counter;
-  WriteBatch(messages, counter);
-  std::string own(counter.sink.bytes() - counter.sink.shared_bytes(), '\0');
-  ByteRope rope;
-  FieldWriter<MemorySink> writer{MemorySink(counter.sink, own.data(), &rope)};
-  WriteBatch(messages, writer);
-  own.resize(writer.sink.bytes());
-  *rope.end() = std::move(own);
-  return rope;
+  return EncodeAsRope([messages](auto& out) { WriteBatch(messages, out); });
 }
 
 bool IsBatch(std::string_view peer_message) {

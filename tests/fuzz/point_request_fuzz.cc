@@ -26,6 +26,7 @@ void CheckWritten(const auto& point, FrameType type, const google::protobuf::Mes
   AppendPointFrame(&in_place, 1, point);
   RF_CHECK(AppendFrame(&by_protobuf, type, 1, twin));
   RF_CHECK(in_place == by_protobuf);
+  RF_CHECK(EncodePayload(point).Join() == twin.SerializeAsString());
 }
 
 void Check(std::string_view bytes) {

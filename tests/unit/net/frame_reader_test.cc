@@ -6,7 +6,9 @@
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "base/random.h"
 #include "ringfort/limits.h"
 
 namespace ringfort::net {
@@ -50,6 +52,44 @@ TEST(FrameReader, AFrameOverTheLimitIsTooLarge) {
   Feed(&reader, FrameOf(1, 500));
   EXPECT_EQ(reader.Cut(1, /*frame_bytes_max=*/100).code(), Code::kTooLarge);
   EXPECT_TRUE(reader.frames().empty());
+}
+
+TEST(FrameReader, WhatIsSharedStaysAsItWas) {
+  Random random(1);
+  ByteBudget budget(UINT32_MAX);
+  for (ByteBudget* const memory : {&budget, static_cast<ByteBudget*>(nullptr)}) {
+    std::vector<std::string> sent;
+    std::string stream;
+    for (char byte = 0; byte < 120; ++byte) {
+      wire::AppendFrame(&stream, wire::FrameType::kRequest, 1,
+                        sent.emplace_back(random.Below(500'000) >> random.Below(14), byte));
+    }
+    FrameReader reader(kBuffer, memory);
+    std::vector<SharedBytes> kept;
+    for (std::string_view rest = stream; !rest.empty();) {
+      rest.remove_prefix(Feed(&reader, rest.substr(0, 1 + random.Below(5000))));
+      ASSERT_TRUE(reader.Cut(SIZE_MAX, limits::kFrameMax).ok());
+      for (const wire::Frame& frame : reader.frames()) {
+        kept.push_back(reader.Share(frame.payload));
+        if (memory == nullptr || frame.payload.size() < kBuffer) continue;
+        EXPECT_TRUE(kept.back().view().data() == frame.payload.data()) << "it was copied";
+        EXPECT_TRUE(reader.Share(frame.payload.substr(0, 100)).view().data() !=
+                    frame.payload.data())
+            << "little keeps much";
+      }
+    }
+    EXPECT_TRUE(std::ranges::equal(kept, sent, {}, &SharedBytes::view));
+  }
+}
+
+TEST(FrameReader, AClaimAloneTakesLittleMemory) {
+  FrameReader reader(kBuffer, nullptr);
+  const std::string frame = FrameOf(1, limits::kValueMax);
+  for (std::size_t fed = 0; fed < frame.size();) {
+    ASSERT_LE(fed + reader.Room().size(), std::max(4 * fed, kBuffer));
+    fed += Feed(&reader, std::string_view(frame).substr(fed));
+    ASSERT_TRUE(reader.Cut(SIZE_MAX, limits::kFrameMax).ok());
+  }
 }
 
 // Nothing is lost but the frame for which there is no memory.

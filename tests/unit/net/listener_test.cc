@@ -181,12 +181,12 @@ TEST_F(ListenerTest, AnswersCountAgainstTheLimitOfBytes) {
 TEST_F(ListenerTest, PointPutsAndOtherWritesKeepTheirOrder) {
   Open();
   const auto client = Client();
-  const std::string large(wire::kPointValueBytesMax + 1, 'v');
   std::string frames;
   for (std::uint32_t id = 1; id <= 5; ++id) {
-    const wire::PointPut put{{}, Sequence(id), {}, id % 3 == 1 ? large.c_str() : "small"};
-    ASSERT_TRUE(wire::AppendFrame(&frames, FrameType::kRequest, id,
-                                  wire::RequestOf({0, {}, 0, "key", "", put})));
+    proto::Request put =
+        wire::RequestOf({0, {}, 0, "key", "", wire::PointPut{{}, Sequence(id), {}, "v"}});
+    put.mutable_write()->set_return_previous(id % 3 == 1);  // Then it is no point request.
+    ASSERT_TRUE(wire::AppendFrame(&frames, FrameType::kRequest, id, put));
   }
   client->Write(frames);
   for (std::uint32_t id = 1; id <= 5; ++id) {

@@ -35,6 +35,13 @@ TEST(OutboxTest, WhatGoesInComesOutInOrder) {
       *rope.end() = "b";
       rope.Append(SharedBytes(payload));
       ASSERT_EQ(outbox.Append(FrameType::kPeer, 7, std::move(rope)), Sent::kQueued);
+    } else if (random.OneIn(2)) {
+      const wire::GotEntry got{LogIndex(1), payload};
+      const wire::PointRequest put{0, {}, 0, "key", "", wire::PointPut{{}, {}, {}, payload}};
+      wire::AppendPointFrame(&expected, 8, got);
+      wire::AppendPointFrame(&expected, 9, put);
+      ASSERT_EQ(outbox.Append(8, got), Sent::kQueued);
+      ASSERT_EQ(outbox.Append(9, put), Sent::kQueued);
     } else {
       wire::AppendFrame(&expected, FrameType::kPeer, 6, std::string_view(payload));
       ASSERT_EQ(outbox.Append(FrameType::kPeer, 6, std::move(payload)), Sent::kQueued);

@@ -235,7 +235,7 @@ TEST(RequestCheck, APointGetIsJudgedAsItsRequestIs) {
 }
 
 TEST(RequestCheck, APointPutIsJudgedAsItsRequestIs) {
-  const std::string value(wire::kPointValueBytesMax, 'v');
+  const std::string value(limits::kValueMax, 'v');
   int valid = 0;
   for (const FeatureLevel level : {FeatureLevel(), features::kNewest}) {
     for (const SessionId session : {SessionId(), SessionId(1)}) {

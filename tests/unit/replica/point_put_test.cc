@@ -115,7 +115,7 @@ TEST(APointPut, WaitsWhenTheNextTurnHasEnoughBytes) {
   LoneReplica world;
   world.level = features::kNewest;
   world.Lead();
-  const std::string value(wire::kPointValueBytesMax, 'v');
+  const std::string value(wire::kInlineValueBytesMax, 'v');
   const wire::PointRequest point{0, {}, 0, kShardKey, "", wire::PointPut{{}, {}, {}, value}};
   const auto is_at_once = [&] {
     SomePointCaller caller(wire::RequestOf(point), kForever);

@@ -40,7 +40,7 @@ proto::Request AnyPut(Random* random) {
   write->set_first_unanswered(AnyNumber(random));
   proto::Operation* operation = write->add_operations();
   *operation->mutable_key() = key;
-  operation->set_value(std::string(AnyNumber(random) % (kPointValueBytesMax + 1), 'v'));
+  operation->set_value(std::string(AnyNumber(random) % (5 * kInlineValueBytesMax), 'v'));
   return request;
 }
 
@@ -90,7 +90,7 @@ TEST(PointRequest, AnythingMoreIsLeftToProtobuf) {
 
 TEST(PointRequest, AnyOtherWriteIsLeftToProtobuf) {
   using Change = std::function<void(proto::Write&, proto::Operation&)>;
-  const std::string large(kPointValueBytesMax + 1, 'v');
+  const std::string large(limits::kValueMax + 1, 'v');
   Random random(1);
   for (const Change& change :
        std::vector<Change>{[](auto&write, auto&put) { *write.add_operations() = put; },
@@ -121,7 +121,7 @@ TEST(PointRequest, TheLargestKeysAndValueAreOne) {
   const std::string sort_key(limits::kSortKeyMax, 's');
   PointRequest point{UINT64_MAX, ShardId(UINT32_MAX), UINT32_MAX, shard_key, sort_key};
   EXPECT_TRUE(DecodePointRequest(RequestOf(point).SerializeAsString()).has_value());
-  const std::string value(kPointValueBytesMax, 'v');
+  const std::string value(limits::kValueMax, 'v');
   point.put = {SessionId(UINT64_MAX), Sequence(UINT64_MAX), Sequence(UINT64_MAX), value};
   EXPECT_TRUE(DecodePointRequest(RequestOf(point).SerializeAsString()).has_value());
 }
@@ -135,6 +135,7 @@ TEST(PointRequest, ItsAnswerHasTheBytesThatProtobufWrites) {
     const GotEntry got =
         id == 0 ? GotEntry() : GotEntry{LogIndex(AnyNumber(&random)), value, AnyNumber(&random)};
     EXPECT_EQ(PayloadBytes(got), ResponseOf(got).ByteSizeLong());
+    EXPECT_TRUE(EncodePayload(got).Join() == ResponseOf(got).SerializeAsString());
     AppendPointFrame(&in_place, id, got);
     ASSERT_TRUE(AppendFrame(&twin, FrameType::kResponse, id, ResponseOf(got)));
   }
@@ -151,10 +152,23 @@ TEST(PointRequest, AClientsCopyHasTheBytesThatProtobufWrites) {
     const OwnedPointRequest point(DecodePointRequest(bytes).value());
     bytes.assign(bytes.size(), '?');  // The caller uses its buffers again.
     EXPECT_EQ(PayloadBytes(point), bytes.size());
+    EXPECT_TRUE(EncodePayload(point).Join() == request.SerializeAsString());
     AppendPointFrame(&in_place, id, point);
     ASSERT_TRUE(AppendFrame(&twin, FrameType::kRequest, id, request));
   }
   EXPECT_TRUE(in_place == twin);
+}
+
+TEST(PointRequest, ALargeValueIsSharedByAllWhoKeepIt) {
+  const std::string value(100'000, 'v');
+  PointRequests points;
+  {
+    const OwnedPointRequest owned({0, {}, 0, "key", "sort", PointPut{{}, {}, {}, value}});
+    points.Add(1, owned);
+    EXPECT_TRUE(points[0].put->value.data() == owned.put->value.data());
+    EXPECT_TRUE(EncodePayload(owned).views().at(1).data() == owned.put->value.data());
+  }
+  EXPECT_TRUE(points[0].put->value == value);
 }
 
 using Form = RequestView::Form;
