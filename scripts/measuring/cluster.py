@@ -65,6 +65,14 @@ def StolenSeconds():
     return int(pathlib.Path("/proc/stat").read_text().split()[8]) / os.sysconf("SC_CLK_TCK") / os.cpu_count()
 
 
+def Preloading(name):
+    """What a process needs in its environment to begin with that library of BIN. As Machine::RunWith in tools/chaos/machine_faults.cc."""
+    if not (BIN / name).exists():
+        raise FileNotFoundError(f"there is no {BIN / name} (scripts/build makes it)")
+    added = {"LD_LIBRARY_PATH": str(BIN.resolve()), "LD_PRELOAD": name, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+    return {variable: ":".join(filter(None, (item, os.environ.get(variable)))) for variable, item in added.items()}
+
+
 def Config(nodes, shards, first_port=7101):
     lines = [f'nodes {{ id: {i} address: "127.0.0.1:{first_port + i - 1}" zone: "zone-{i}" }}' for i in range(1, nodes + 1)]
     return "\n".join([f'cluster_name: "measured" shards: {shards} replicas: {min(nodes, 3)}', *lines, ""])
@@ -130,12 +138,12 @@ class Cluster:
                 frozen.callback(os.kill, pid, signal.SIGCONT)
             yield
 
-    def Bench(self, *words, programs=BIN):
-        return json.loads(Output([programs / "ringfort-bench", *words, "--format=json"], env=self.env) or "{}")
+    def Bench(self, *words, programs=BIN, **env):
+        return json.loads(Output([programs / "ringfort-bench", *words, "--format=json"], env=self.env | env) or "{}")
 
-    def BenchWithoutErrors(self, *words):
+    def BenchWithoutErrors(self, *words, **how):
         """For a figure that would look better if requests failed."""
-        ran = self.Bench(*words)
+        ran = self.Bench(*words, **how)
         if ran["errors"]:
             raise ChildProcessError(f"requests failed: {ran['errors']} (run it by hand: ringfort-bench {' '.join(words)})")
         return ran

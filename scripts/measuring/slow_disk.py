@@ -2,9 +2,7 @@
 
 import struct
 
-from measuring.cluster import BIN, Cluster
-
-SHIM = BIN.resolve() / "libringfort_machine_shim.so"
+from measuring.cluster import Cluster, Preloading
 
 
 class SlowDiskCluster(Cluster):
@@ -14,18 +12,14 @@ class SlowDiskCluster(Cluster):
     """
 
     def __init__(self, flags="", read_us=1000, **setup):
-        if not SHIM.exists():
-            raise FileNotFoundError(f"there is no {SHIM} (scripts/build makes it)")
+        self.preloading = Preloading("libringfort_machine_shim.so")
         super().__init__(nodes=1, flags=f"--page_cache_reads=false {flags}", **setup)
         self.read_us = read_us
         self.machine = self.home / "machine"
         self.machine.write_bytes(bytes(4096))
 
     def Start(self):
-        """As Machine::RunWith in tools/chaos/machine_faults.cc."""
-        added = {"LD_LIBRARY_PATH": str(SHIM.parent), "LD_PRELOAD": SHIM.name, "ASAN_OPTIONS": "verify_asan_link_order=0"}
-        lists = {name: ":".join(filter(None, (item, self.env.get(name)))) for name, item in added.items()}
-        super().Start(RINGFORT_CHAOS_MACHINE=str(self.machine), **lists)
+        super().Start(RINGFORT_CHAOS_MACHINE=str(self.machine), **self.preloading)
 
     def Bench(self, *words, **how):
         with self.machine.open("r+b") as faults:  # The nodes have it mapped.

@@ -6,3 +6,8 @@ ringfort_compile_options(ringfort_bench)
 
 ringfort_program(ringfort-bench SOURCES main.cc LINKS ringfort_bench ringfort_sdk)
 target_compile_definitions(ringfort-bench PRIVATE RINGFORT_VERSION="${PROJECT_VERSION}")
+
+# Without sanitizers or libraries of ours: it is preloaded.
+add_library(ringfort_copy_counter MODULE copy_counter.cc)
+set_target_properties(ringfort_copy_counter PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+add_dependencies(ringfort-bench ringfort_copy_counter)

@@ -1,4 +1,4 @@
-"""Types what ringfort-bench and scripts/bench offer. No figure is judged, only that it is there.
+"""Types what ringfort-bench and scripts/bench offer. No speed is judged, only that its figure is there.
 
 usage: bench_test.py ROOT [CLASS]      (RINGFORT_BIN_DIR names the folder of the binaries)
 """
@@ -47,6 +47,13 @@ class TimedTest(unittest.TestCase):
             for wrong in ("another value", ""):
                 cluster.Ctl("put", "bench/199", wrong)
                 self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
+
+    @unittest.skipIf(b"libjemalloc" not in (BIN / "ringfortd").read_bytes(), "a sanitizer copies by itself")
+    def test_a_large_value_is_copied_as_often_as_decision_0061_says(self):
+        words = "copies --only=1-MB --format=json"
+        get, put = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["copies"]
+        for found, least, most in (get["client"], 1, 1.9), (get["nodes"], 1, 2.9), (put["client"], 1, 1.9), (put["nodes"], 9, 10.8):
+            self.assertTrue(least <= found <= most, (get, put))
 
     def test_clients_at_a_fixed_rate_take_turns(self):
         with Cluster(shards=4) as cluster:
