@@ -5,6 +5,8 @@
 #include <functional>
 #include <vector>
 
+#include "rocks/base_level.h"
+
 namespace ringfort::rocks {
 namespace {
 
@@ -22,10 +24,9 @@ constexpr std::uint64_t kEmptyMemtableBytes = 2048;
 constexpr std::uint64_t kReplayedWritesMax = 200'000;
 // Fewer are not worth a table.
 constexpr std::uint64_t kEarlyWritesMin = 1000;
-// About every fourth flush has the level below level 0 written again. That level has at most so
-// many bytes (max_bytes_for_level_base).
+// About every fourth flush has the base level written again. The pause goes by its largest size:
+// below a smaller one there are further levels to write.
 constexpr std::uint64_t kFlushesPerCompaction = 4;
-constexpr std::uint64_t kBaseLevelBytesMax = std::uint64_t{256} << 20;
 constexpr std::uint64_t kEarlyBytesPerSecond = std::uint64_t{4} << 20;
 
 Duration PauseAfterEarlyFlush(std::uint64_t size_bytes) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "rocks/base_level.h"
 #include "storage/encoding.h"
 
 namespace ringfort::rocks {
@@ -97,7 +98,9 @@ bool Reclaimer::Flush(std::uint64_t unflushed_bytes, const Count& count) {
         std::min(bytes + levels.front().size + levels[NextLevel(levels, 0)].size, count.live_bytes);
   }
   if (!HasRoomFor(bytes)) return false;
-  was_hindered_ = !place_.shard->FlushUntil(std::chrono::steady_clock::now() + kFlushMax).ok();
+  // With a small base level RocksDB would merge sooner, and further down, than was counted here.
+  was_hindered_ = !SetBaseBytes(place_.db, place_.shard->family(), kBaseLevelBytesMax).ok() ||
+                  !place_.shard->FlushUntil(std::chrono::steady_clock::now() + kFlushMax).ok();
   return !was_hindered_;
 }
 

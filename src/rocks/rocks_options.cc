@@ -46,11 +46,13 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   // An error is final for the node; RocksDB must not carry on behind its back. (For a full disk
   // this is not enough: see BackgroundErrors.)
   db.max_bgerror_resume_count = 0;
-  // Write back as we go instead of in one burst that a synced log write would wait behind.
-  db.bytes_per_sync = kMiB;
+  // A sync of the log waits for all that the disk was given before it. So tables reach the disk in
+  // small pieces, at an even pace: RocksDB's own period of 100 ms makes bursts (decision 0063).
+  db.bytes_per_sync = 256 * kKiB;
+  db.writable_file_max_buffer_size = db.bytes_per_sync;
   if (options.background_bytes_per_second > 0) {
-    db.rate_limiter.reset(
-        rocksdb::NewGenericRateLimiter(static_cast<int64_t>(options.background_bytes_per_second)));
+    db.rate_limiter.reset(rocksdb::NewGenericRateLimiter(
+        static_cast<int64_t>(options.background_bytes_per_second), /*refill_period_us=*/2000));
   }
   db.compaction_readahead_size = 2 * kMiB;
   db.max_manifest_file_size = 64 * kMiB;
@@ -113,9 +115,11 @@ Budgets::Budgets(const Options& options)
       filters(std::make_shared<ExpiryFilters>()),
       env(rocksdb::NewCompositeEnv(std::make_shared<SharedDirectories>(
           std::make_shared<DurableLinks>(writes, options.dir)))),
+      trash(writes),
       db(NodeOptions(options, write_buffers)),
       column_family(ReplicaOptions(cache)) {
   db.env = env.get();
+  db.sst_file_manager = trash.manager();
   column_family.compaction_filter_factory = filters;
 }
 

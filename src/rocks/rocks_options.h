@@ -20,6 +20,7 @@
 #include "rocks/flush_policy.h"
 #include "rocks/page_cache.h"
 #include "rocks/patient_writes.h"
+#include "rocks/trash.h"
 
 namespace ringfort::rocks {
 
@@ -83,6 +84,7 @@ struct Budgets {
   std::shared_ptr<ExpiryFilters> filters;
   /// Of `db`, which does not own it.
   std::unique_ptr<rocksdb::Env> env;
+  Trash trash;
   rocksdb::DBOptions db;
   rocksdb::ColumnFamilyOptions column_family;
 };

@@ -137,7 +137,7 @@ std::unique_lock<std::mutex> RocksShard::Lock(std::mutex* mutex, bool may_wait) 
 Result<WriteGate::Pass> RocksShard::PassGate(bool may_wait) const {
   if (may_wait) return WriteGate::Pass();
   if (WriteGate::Pass pass = place_.gate->TryPass()) return pass;
-  return Status(Code::kOverloaded, "a replica is being made or dropped (try again soon)");
+  return Status(Code::kOverloaded, "a replica is being made, altered or dropped (try again soon)");
 }
 
 bool RocksShard::DeleteFew(const Mutation& range, std::vector<Mutation>* batch,

@@ -1,4 +1,4 @@
-// The column families of an open store: made, opened, rid of what is dead, and dropped.
+// The column families of an open store: made, opened, maintained, and dropped.
 #include "rocks/rocks_store.h"
 
 #include <algorithm>
@@ -85,12 +85,16 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .damage = family.damage});
     if (!shard.ok()) return shard.status();
     family.shard = *std::move(shard);
+    const auto room_bytes = [this] {
+      PaceRemovals();  // Its usual caller is the one that runs the reclaimer.
+      return BytesForMerges();
+    };
     family.reclaimer = std::make_unique<Reclaimer>(
         Reclaimer::Place{.db = db_.get(),
                          .shard = family.shard.get(),
                          .budgets = &budgets_,
                          .marks = marks_.get(),
-                         .room_bytes = [this] { return BytesForMerges(); },
+                         .room_bytes = room_bytes,
                          .is_over = [this] { return closing_ || reclaim_unwanted_; }});
   }
   // Counts who has it open.
@@ -123,33 +127,58 @@ void RocksStore::Reclaim(storage::DiskRoom room) {
   std::uint64_t expired = 0;
   for (const Name name : List()) {
     if (closing_) return;
-    expired += Reclaim(name, room);
+    Maintain(name, [&](const Family& family) { expired += family.reclaimer->Run(room); });
   }
   expired_entries_ = expired;
 }
 
-std::uint64_t RocksStore::Reclaim(Name name, storage::DiskRoom room) {
+int RocksStore::FitBaseLevels() {
+  // For each, RocksDB copies the options of all column families while no write passes.
+  constexpr int kChangesMax = 4;
+  int changes = 0;
+  while (changes < kChangesMax && !closing_ && !replay_->IsUnderWay() && health().ok() &&
+         !budgets_.writes->IsWaiting() && !IsWriteStopped()) {
+    const std::optional<FlushSizes::Sample> sample = flush_sizes_->Take();
+    if (!sample) break;
+    Maintain(sample->name, [&](const Family& family) {
+      if (FitBaseLevel(*family.shard, sample->mean_bytes)) ++changes;
+    });
+  }
+  return changes;
+}
+
+bool RocksStore::FitBaseLevel(const RocksShard& shard, std::uint64_t flush_bytes) {
+  const std::optional<std::uint64_t> better =
+      BetterBaseBytes({.base_bytes = db_->GetOptions(shard.family()).max_bytes_for_level_base,
+                       .flush_bytes = flush_bytes,
+                       .data_bytes = shard.size_bytes()});
+  if (!better) return false;
+  const rocksdb::Status changed =
+      ChangeFamilies([&] { return SetBaseBytes(db_.get(), shard.family(), *better); });
+  if (!changed.ok()) errors_->Record(FinalStatus(changed, "alter " + shard.family()->GetName()));
+  return changed.ok();
+}
+
+void RocksStore::Maintain(Name name, const std::function<void(const Family&)>& work) {
   std::unique_lock lock(mutex_);
   const auto found = families_.find(name);
-  if (found == families_.end() || found->second.reclaimer == nullptr) return 0;
+  if (found == families_.end() || found->second.shard == nullptr) return;
   // Damaged files are left as they are.
-  if (!found->second.damage.ok() || !marks_->Met(FamilyName(name)).ok()) return 0;
-  Reclaimer& reclaimer = *found->second.reclaimer;
-  reclaimed_ = name;
+  if (!found->second.damage.ok() || !marks_->Met(FamilyName(name)).ok()) return;
+  maintained_ = name;
   reclaim_unwanted_ = false;
   lock.unlock();
-  const std::uint64_t expired = reclaimer.Run(room);
+  work(found->second);
   lock.lock();
-  reclaimed_.reset();
-  reclaim_over_.notify_all();
-  return expired;
+  maintained_.reset();
+  maintenance_over_.notify_all();
 }
 
 Status RocksStore::Drop(Name name) {
   budgets_.writes->WaitForRoom();
   std::unique_lock lock(mutex_);
-  if (reclaimed_ == name) reclaim_unwanted_ = true;
-  reclaim_over_.wait(lock, [&] { return reclaimed_ != name; });
+  if (maintained_ == name) reclaim_unwanted_ = true;
+  maintenance_over_.wait(lock, [&] { return maintained_ != name; });
   const auto found = families_.find(name);
   if (found == families_.end()) {
     return {Code::kNotFound,
@@ -168,6 +197,7 @@ Status RocksStore::Drop(Name name) {
   }
   db_->DestroyColumnFamilyHandle(found->second.handle).PermitUncheckedError();
   families_.erase(found);
+  flush_sizes_->Forget(name);
   marks_->Remove(FamilyName(name));
   return {};
 }
@@ -180,7 +210,7 @@ Status RocksStore::MarkDamaged(Name name, const Status& damage) {
             "there is no " + FamilyName(name) + " in " + options_.dir + " (nothing to mark)"};
   }
   found->second.damage = damage;
-  if (reclaimed_ == name) reclaim_unwanted_ = true;
+  if (maintained_ == name) reclaim_unwanted_ = true;
   // The files are to stay as they are: a compaction would meet the damage, and stop the node.
   const rocksdb::Status kept =
       db_->SetOptions(found->second.handle, {{"disable_auto_compactions", "true"}});

@@ -20,6 +20,7 @@
 
 #include "ringfort/status.h"
 #include "rocks/background_errors.h"
+#include "rocks/base_level.h"
 #include "rocks/damage_marks.h"
 #include "rocks/import_room.h"
 #include "rocks/reclaimer.h"
@@ -72,6 +73,15 @@ class RocksStore : public storage::ShardStore {
   [[nodiscard]] Duration FlushEarly() {
     return replay_->IsUnderWay() ? Duration(0) : budgets_.flushes->FlushEarly();
   }
+
+  /// Looks whether the disk has room for tables that are removed slowly (rocks/trash.h). To be
+  /// called every few seconds.
+  void PaceRemovals() const { budgets_.trash.SetRoom(SpareBytes()); }
+
+  /// Gives up to four replicas the base level that fits their flushes (rocks/base_level.h), and
+  /// returns how many. Each takes a sync. Does nothing during a replay, or while writes are
+  /// stopped. The caller is that of Reclaim.
+  int FitBaseLevels();
 
   /// What flushes and compactions have written.
   [[nodiscard]] const WorkMeter& work() const { return *work_; }
@@ -128,19 +138,23 @@ class RocksStore : public storage::ShardStore {
   [[nodiscard]] storage::DiskSpace Space() const;
   /// As Reclaimer::Place::room_bytes.
   [[nodiscard]] std::uint64_t BytesForMerges() const;
-  /// So many bytes imports may fill: what is free, less the reserve.
-  [[nodiscard]] std::uint64_t BytesForImports() const;
-  /// Makes, imports or drops column families by `change`, which nobody on a loop waits for. The
-  /// caller has waited for room before it took any lock: inside, all who write or list would wait
-  /// with it.
+  /// What is free, less the reserve.
+  [[nodiscard]] std::uint64_t SpareBytes() const;
+  /// Makes, imports, alters or drops column families by `change`, which nobody on a loop waits for.
+  /// The caller has waited for room before it took any lock: inside, all who write or list would
+  /// wait with it.
   rocksdb::Status ChangeFamilies(const std::function<rocksdb::Status()>& change);
   void FlushBeforeClose();
-  /// Returns how many of its entries have expired.
-  std::uint64_t Reclaim(Name name, storage::DiskRoom room);
+  /// Calls `work` without the lock, and keeps the map from being dropped meanwhile. Not for one
+  /// that is gone, damaged, or was never opened. One caller.
+  void Maintain(Name name, const std::function<void(const Family&)>& work);
+  /// False: it stays as it is.
+  bool FitBaseLevel(const RocksShard& shard, std::uint64_t flush_bytes);
 
   const Options options_;
   const std::shared_ptr<BackgroundErrors> errors_;
   const std::shared_ptr<WorkMeter> work_ = std::make_shared<WorkMeter>();
+  const std::shared_ptr<FlushSizes> flush_sizes_ = std::make_shared<FlushSizes>();
   const std::shared_ptr<ReplayWatch> replay_ =
       std::make_shared<ReplayWatch>(options_.replay_pause_max);
   const std::shared_ptr<DamageMarks> marks_;
@@ -160,9 +174,9 @@ class RocksStore : public storage::ShardStore {
 
   mutable std::mutex mutex_;
   std::map<Name, Family> families_;  // Guarded by mutex_.
-  /// Whose reclaimer runs now, and when that is over.
-  std::optional<Name> reclaimed_;  // Guarded by mutex_.
-  std::condition_variable reclaim_over_;
+  /// Which map is maintained now, and when that is over.
+  std::optional<Name> maintained_;  // Guarded by mutex_.
+  std::condition_variable maintenance_over_;
   /// That map is to be dropped, or was found damaged.
   std::atomic<bool> reclaim_unwanted_{false};
 };

@@ -161,6 +161,7 @@ Result<std::vector<rocksdb::ColumnFamilyDescriptor>> RocksStore::Describe(bool e
 
 // What a compaction had written when the node ended. RocksDB removes it too, but only after it has
 // written a new manifest. Where anything fails, nothing is removed, and the disk stays full.
+// The trash goes with any opening, also this one.
 void RocksStore::RemoveUnnamedTables() const {
   const auto descriptors = Describe(/*exists=*/true);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
@@ -193,6 +194,7 @@ Status RocksStore::OpenFiles(bool exists) {
   db_options.listeners.push_back(marks_);  // Before anybody acts on the error.
   db_options.listeners.push_back(errors_);
   db_options.listeners.push_back(work_);
+  db_options.listeners.push_back(flush_sizes_);
   db_options.listeners.push_back(replay_);
   if (options_.before_flush) {
     db_options.listeners.push_back(std::make_shared<FlushListener>(options_.before_flush));

@@ -17,7 +17,7 @@ Result<std::shared_ptr<storage::Snapshot>> RocksStore::Export(Name name) {
   const Result<std::shared_ptr<RocksShard>> shard = OpenShard(name);
   if (!shard.ok()) return shard.status();
   const auto take_room = [this](std::uint64_t bytes) -> std::shared_ptr<const void> {
-    if (!import_room_.Take(bytes, BytesForImports())) return nullptr;
+    if (!import_room_.Take(bytes, SpareBytes())) return nullptr;
     return {this, [this, bytes](const void*) { import_room_.GiveBack(bytes); }};
   };
   const auto make = [&] {
@@ -39,7 +39,7 @@ Result<std::unique_ptr<storage::Import>> RocksStore::BeginImport(
   }
   std::uint64_t bytes = 0;  // At most what the type holds: the sizes are what a peer says.
   for (const storage::SnapshotFile& file : files) bytes += std::min(file.bytes, ~bytes);
-  if (!import_room_.Take(bytes, BytesForImports())) {
+  if (!import_room_.Take(bytes, SpareBytes())) {
     return Status(Code::kDiskFull, "the disk of " + options_.dir + " has no room for " +
                                        std::to_string(bytes >> 20) +
                                        " MiB of a snapshot beside its reserve (make room)");
@@ -54,7 +54,7 @@ Result<std::unique_ptr<storage::Import>> RocksStore::BeginImport(
   return RocksImport::Begin(std::move(plan), temporary_.Next());
 }
 
-std::uint64_t RocksStore::BytesForImports() const {
+std::uint64_t RocksStore::SpareBytes() const {
   const storage::DiskSpace space = Space();
   return space.free_bytes -
          std::min(space.free_bytes, storage::ReserveOf(space, options_.disk_reserve_bytes));

@@ -1,5 +1,5 @@
-// What the data need though no write asks for it: early flushes (decision 0056), and the space of
-// deleted and expired entries back (decision 0046).
+// What the data need though no write asks for it: early flushes (decision 0056), levels that fit
+// (0062), a pace for removals (0063), and the space of deleted and expired entries back (0046).
 #pragma once
 
 #include <algorithm>
@@ -31,8 +31,10 @@ class StoreChores {
 
   void Look() {
     const storage::DiskRoom room = room_;
-    if (room == storage::DiskRoom::kEnough && loop_->Now() >= flush_from_) {
-      flush_from_ = loop_->Now() + store_->FlushEarly();
+    store_->PaceRemovals();
+    if (room == storage::DiskRoom::kEnough) {
+      if (loop_->Now() >= flush_from_) flush_from_ = loop_->Now() + store_->FlushEarly();
+      store_->FitBaseLevels();
     }
     ReclaimIfDue(room);
   }

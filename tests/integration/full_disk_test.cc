@@ -217,14 +217,16 @@ TEST_F(FullDisk, OfWhatTheNodeItselfHasLeftDoesNotKeepItFromStarting) {
 // others.
 TEST_F(FullDisk, OfTablesThatNoManifestNamesDoesNotKeepItFromStarting) {
   StartCluster(1, 1);
-  ASSERT_EQ(cluster_->Stop(1), 0);
-  const auto data = cluster_->data_dir(1) / "data";
-  FillUp(data);
-  std::filesystem::rename(data / "ballast", data / "999999.sst");
-  cluster_->Start(1);
-  ASSERT_TRUE(Eventually(seconds(30), [&] { return client_->Put("other", "v").ok(); }))
-      << cluster_->Output(1);
-  ExpectReads();
+  for (const char* name : {"999999.sst", "999998.sst.trash"}) {
+    ASSERT_EQ(cluster_->Stop(1), 0);
+    const auto data = cluster_->data_dir(1) / "data";
+    FillUp(data);
+    std::filesystem::rename(data / "ballast", data / name);
+    cluster_->Start(1);
+    ASSERT_TRUE(Eventually(seconds(30), [&] { return client_->Put("other", "v").ok(); }))
+        << cluster_->Output(1);
+    ExpectReads();
+  }
 }
 
 TEST_F(FullDisk, WithoutInodes) {

@@ -23,6 +23,7 @@ fs::path AnyFile(Arena& arena, std::uint32_t node) {
   for (const char* part : {"log", "data"}) {
     for (const auto& entry :
          fs::recursive_directory_iterator(arena.own_nodes().DataDir(node) / part, error)) {
+      if (entry.path().extension() == ".trash") continue;  // Nobody reads it any more.
       if (entry.is_regular_file(error) && entry.file_size(error) > 0) files.push_back(entry.path());
     }
   }

@@ -15,10 +15,11 @@ import unittest
 import xml.etree.ElementTree
 
 sys.path.insert(0, sys.argv.pop(1) + "/scripts")
-from measuring import floods, syscalls  # noqa: E402
+from measuring import floods, long_load, syscalls  # noqa: E402
 from measuring.cluster import BIN, ROOT, Cluster, Output, Until  # noqa: E402
 from measuring.slow_disk import SlowDiskCluster  # noqa: E402
 
+SANITIZED = b"libjemalloc" not in (BIN / "ringfortd").read_bytes()
 SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
 
 
@@ -48,12 +49,16 @@ class TimedTest(unittest.TestCase):
                 cluster.Ctl("put", "bench/199", wrong)
                 self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--distribution=latest")
 
-    @unittest.skipIf(b"libjemalloc" not in (BIN / "ringfortd").read_bytes(), "a sanitizer copies by itself")
+    @unittest.skipIf(SANITIZED, "a sanitizer copies by itself")
     def test_a_large_value_is_copied_as_often_as_decision_0061_says(self):
         words = "copies --only=1-MB --format=json"
         get, put = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["copies"]
         for found, least, most in (get["client"], 1, 1.9), (get["nodes"], 1, 2.9), (put["client"], 1, 1.9), (put["nodes"], 9, 10.8):
             self.assertTrue(least <= found <= most, (get, put))
+
+    @unittest.skipIf(SANITIZED, "the node would not keep the rate")
+    def test_long_load(self):
+        self.assertGreater(long_load.LongLoad("2-MiB", BIN, seconds=3, keys=10_000)["compacted_per_flushed"], 0)
 
     def test_clients_at_a_fixed_rate_take_turns(self):
         with Cluster(shards=4) as cluster:

@@ -6,13 +6,13 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "rocks/rocks_store.h"
 #include "server/store_chores.h"
 #include "storage/encoding.h"
 #include "tests/unit/rocks/await.h"
+#include "tests/unit/rocks/loop_by_hand.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -94,26 +94,6 @@ TEST_F(EarlyFlush, OfMuchDataAsksForAPause) {
   EXPECT_GE(pause_, std::chrono::milliseconds(500));
   EXPECT_LT(pause_, std::chrono::milliseconds(600));
 }
-
-/// Runs what is posted at once, and its one timer when the test says so.
-class LoopByHand final : public env::Loop {
- public:
-  void Post(env::Task task) override { task(); }
-  [[nodiscard]] MonotonicTime Now() const override { return now_; }
-  env::TimerId RunAt(MonotonicTime /*when*/, env::Task task) override {
-    timer_ = std::move(task);
-    return {};
-  }
-  void Cancel(env::TimerId /*timer*/) override { timer_ = nullptr; }
-  void FireAfter(int milliseconds) {
-    now_ += std::chrono::milliseconds(milliseconds);
-    std::exchange(timer_, nullptr)();
-  }
-
- private:
-  MonotonicTime now_;
-  env::Task timer_;
-};
 
 TEST_F(EarlyFlush, OfAServerWaitsForRoomAndKeepsItsPause) {
   Apply(1, 105'000);
