@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <functional>
 #include <set>
 #include <string>
 #include <utility>
@@ -20,6 +21,7 @@ class ColdDisk : public UnsyncedDisk {
     const std::string name =
         std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd)).filename();
     if (name.starts_with(kSegmentPrefix) || name.starts_with(kSparePrefix)) {
+      if (before_write) before_write();
       ++writes;
       if (offset == 0) cached_.clear();
       const auto begin = static_cast<std::size_t>(offset);
@@ -32,6 +34,7 @@ class ColdDisk : public UnsyncedDisk {
     return Disk::Pwrite(fd, bytes, count, offset);
   }
 
+  std::function<void()> before_write;
   int writes = 0;
   int reads = 0;
 
@@ -86,6 +89,31 @@ TEST_F(LogWritesTest, OfUpToAPieceAreOneCall) {
     ASSERT_TRUE(AppendAndWait(*wal_, {OneEntry(shard_, 1, i, kPieceBytes - 200)}).ok());
   }
   EXPECT_EQ(disk_.writes - before, kBatches);
+}
+
+TEST_F(LogWritesTest, ThatEndBetweenTwoCallsLeaveNoPartOfAnEntry) {
+  const std::string dir = scratch_.PathOf("log");
+  ASSERT_TRUE(AppendAndWait(*wal_, {OneEntry(shard_, 1, 1, 100)}).ok());
+  std::vector<Image> crashes;
+  disk_.before_write = [&] { crashes.push_back(LoadImage(dir)); };
+  ASSERT_TRUE(AppendAndWait(*wal_, {OneEntry(shard_, 1, 2, 300'000)}).ok());
+  disk_.before_write = nullptr;
+  ASSERT_GE(crashes.size(), 5);
+  for (std::size_t calls = 0; calls < crashes.size(); ++calls) {
+    SCOPED_TRACE("calls before the crash: " + std::to_string(calls));
+    wal_.reset();
+    StoreImage(crashes[calls], dir);
+    Reopen();
+    const storage::Recovery recovery = wal_->TakeRecovery();
+    ASSERT_EQ(recovery.shards.front().last, LogIndex(1));
+    EXPECT_EQ(recovery.suspect, calls > 0);
+    // What is left of the torn one lies behind this one.
+    ASSERT_TRUE(AppendAndWait(*wal_, {OneEntry(shard_, 2, 2, 100)}).ok());
+    Reopen();
+    EXPECT_FALSE(wal_->TakeRecovery().suspect);
+    EXPECT_EQ(wal_->Read(shard_, LogIndex(1), LogIndex(2), SIZE_MAX).value(),
+              (std::vector{MakeEntry(1, 1, 100), MakeEntry(2, 2, 100)}));
+  }
 }
 
 }  // namespace
