@@ -119,28 +119,34 @@ endfunction()
 # Before the command of a test that FILLS. Not the lowest priority: on a busy machine it has to end, too.
 set(RINGFORT_FILLER nice -n 5)
 
-# ringfort_schedule(COMPUTES|WAITS|TIMED|FILLS TEST...): what may run beside these tests. scripts/test gives ctest five
-# slots for two processors (decision 0048).
-#   COMPUTES  keeps a processor busy, and takes two slots
-#   WAITS     mostly waits for processes, and takes one; under a sanitizer those need the whole machine
-#   TIMED     has a tight bound in time, and runs alone
-#   FILLS     computes without a real clock, in the time that the others leave: in the fifth slot
+# ringfort_schedule(COMPUTES|WAITS|TIMED|ALONE|FILLS TEST...): what may run beside these tests. scripts/test gives ctest
+# five slots for each processor, and one more (decision 0048).
+#   COMPUTES  keeps a processor busy, and takes four slots
+#   WAITS     mostly waits for processes, and takes two
+#   TIMED     has a tight bound in time, and takes all slots but one
+#   ALONE     needs the whole machine; under a sanitizer, so do WAITS and TIMED
+#   FILLS     computes without a real clock, in the time that the others leave: no other fits into the last slot
 function(ringfort_schedule kind)
+  cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
   if(kind STREQUAL "FILLS" AND NOT RINGFORT_SANITIZE)
-    cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
     foreach(test IN LISTS ARGN)
       get_property(last GLOBAL PROPERTY RINGFORT_LAST_FILLER_SLOT)
       math(EXPR slot "(${last} + 1) % ((${processors} + 1) / 2)")
       set_property(GLOBAL PROPERTY RINGFORT_LAST_FILLER_SLOT ${slot})
-      # By its cost it is the first to get a free slot.
+      # By its cost it gets a free slot first, after those that are TIMED.
       set_tests_properties(${test} PROPERTIES RESOURCE_LOCK filler_${slot} COST 1000)
     endforeach()
   elseif(kind MATCHES "^(COMPUTES|FILLS)$")
-    set_tests_properties(${ARGN} PROPERTIES PROCESSORS 2)
-  elseif(kind STREQUAL "TIMED" OR (kind STREQUAL "WAITS" AND RINGFORT_SANITIZE))
+    set_tests_properties(${ARGN} PROPERTIES PROCESSORS 4)
+  elseif(NOT kind MATCHES "^(WAITS|TIMED|ALONE)$")
+    message(FATAL_ERROR "${ARGN}: a test COMPUTES, WAITS, FILLS, or is TIMED or ALONE, not ${kind}")
+  elseif(kind STREQUAL "ALONE" OR RINGFORT_SANITIZE)
     set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL TRUE)
-  elseif(NOT kind STREQUAL "WAITS")
-    message(FATAL_ERROR "${ARGN}: a test COMPUTES, WAITS, FILLS or is TIMED, not ${kind}")
+  elseif(kind STREQUAL "TIMED")
+    math(EXPR slots "5 * ${processors}")
+    set_tests_properties(${ARGN} PROPERTIES PROCESSORS ${slots} COST 2000)
+  else()
+    set_tests_properties(${ARGN} PROPERTIES PROCESSORS 2)
   endif()
 endfunction()
 
@@ -148,7 +154,7 @@ endfunction()
 # a GoogleTest binary that is one ctest test. Sources are relative to the calling folder. It is labelled with its suite,
 # the folder of tests/ that it lives in.
 # SCHEDULE: see ringfort_schedule; COMPUTES unless another is given.
-# TIMED_CASES: these cases are a test of their own, NAME_timed, which runs alone.
+# TIMED_CASES: these cases are a test of their own, NAME_timed, which is TIMED.
 # PARTS: its cases are dealt out to so many tests, NAME_1 to NAME_N, which may run side by side.
 function(ringfort_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT;PARTS;SCHEDULE" "SOURCES;LINKS;LABELS;TIMED_CASES" ${ARGN})

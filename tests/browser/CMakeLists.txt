@@ -11,7 +11,7 @@ if(CHROMIUM AND CHROMEDRIVER AND EXISTS ${AXE} AND no_selenium EQUAL 0 AND TARGE
             --bin=$<TARGET_FILE_DIR:ringfortd> --chromium=${CHROMIUM} --chromedriver=${CHROMEDRIVER} --axe=${AXE}
             --screenshots=${CMAKE_CURRENT_BINARY_DIR})
   set_tests_properties(browser_dashboard PROPERTIES LABELS browser TIMEOUT 180)
-  ringfort_schedule(TIMED browser_dashboard)
+  ringfort_schedule(ALONE browser_dashboard)
 else()
   message(STATUS "The dashboard is not tested in a browser: scripts/setup --tests installs what that needs")
 endif()

@@ -15,7 +15,7 @@ function(ringfort_chaos_test name)
   endif()
   add_test(NAME ${name} COMMAND sh -c "rm -rf ${out} && ${run}")
   set_tests_properties(${name} PROPERTIES LABELS chaos TIMEOUT ${ARG_TIMEOUT})
-  ringfort_schedule(TIMED ${name})
+  ringfort_schedule(ALONE ${name})
 endfunction()
 
 if(NOT RINGFORT_SANITIZE)
@@ -25,7 +25,7 @@ if(NOT RINGFORT_SANITIZE)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py ${PROJECT_SOURCE_DIR}
       $<TARGET_FILE_DIR:ringfort-chaos>)
   set_tests_properties(chaos_readme PROPERTIES LABELS chaos TIMEOUT 900)
-  ringfort_schedule(TIMED chaos_readme)
+  ringfort_schedule(ALONE chaos_readme)
 endif()
 
 # cmake -DRINGFORT_PLANTED_NODES="NAME;...": nodes with one of the mistakes of tests/sim/mistakes/ or of this folder in

@@ -27,7 +27,7 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   set_tests_properties(${on_fixed_ports} PROPERTIES RESOURCE_LOCK fixed_ports)
   set_tests_properties(${on_fixed_ports} build_script cluster_script PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
-  ringfort_schedule(WAITS ${on_fixed_ports} cluster_script)
+  ringfort_schedule(WAITS ${on_fixed_ports} build_script cluster_script)
   ringfort_schedule(COMPUTES bench_program bench_script)
   ringfort_schedule(TIMED bench_script_timed)
 endif()

@@ -17,6 +17,4 @@ ringfort_program(ringfort-sim
 ringfort_test(sim_cluster
   SOURCES cluster_test.cc
   LINKS ringfort_sim_cluster
-  PARTS 2)
-# Beside two others that compute they would come near their timeout (decision 0048).
-set_tests_properties(sim_cluster_1 sim_cluster_2 PROPERTIES PROCESSORS 3)
+  PARTS 6)

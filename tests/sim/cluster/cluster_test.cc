@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <iostream>
+#include <vector>
 
 #include "tests/sim/cluster/world.h"
 
@@ -30,11 +31,13 @@ TEST_P(ClusterTest, KeepsItsPromisesAmidFaultsAndServesAfterThem) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ClusterTest, testing::Range<std::uint64_t>(1, 13));
 
+class OperatedClusterTest : public testing::TestWithParam<std::vector<int>> {};
+
 // While nodes join, are drained, taken back and weighed anew, and the place of those that are away
 // for long is taken by others.
-TEST(OperatedClusterTest, KeepsItsPromisesWhileReplicasMove) {
+TEST_P(OperatedClusterTest, KeepsItsPromisesWhileReplicasMove) {
   std::uint64_t repairs = 0;
-  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+  for (const std::uint64_t seed : GetParam()) {
     WorldOptions options = Options(seed);
     options.spares = 7 - options.nodes;
     options.safety_phase = std::chrono::seconds(40);
@@ -51,21 +54,28 @@ TEST(OperatedClusterTest, KeepsItsPromisesWhileReplicasMove) {
   EXPECT_GT(repairs, 0U);
 }
 
+// In groups: not every run has a repair.
+INSTANTIATE_TEST_SUITE_P(Seeds, OperatedClusterTest,
+                         testing::Values(std::vector{1, 2, 5}, std::vector{3, 4, 6}));
+
+class HostilePeersTest : public ClusterTest {};
+
 // One node lies, and so do strangers: no other ends, nothing acknowledged is lost, and all serve
 // afterwards.
-TEST(HostilePeersTest, HarmNobodyElse) {
-  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
-    WorldOptions options = Options(seed);
-    options.hostile = true;
-    options.safety_phase = std::chrono::seconds(30);
-    options.spares = seed % 4 == 0 ? 2 : 0;
-    std::cout << "again: " << RepeatCommand(options) << std::endl;
-    const Outcome outcome = RunWorld(options);
-    for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
-    EXPECT_GT(outcome.writes, 500U);
-    EXPECT_GT(outcome.lies, 500U);
-  }
+TEST_P(HostilePeersTest, HarmNobodyElse) {
+  const std::uint64_t seed = GetParam();
+  WorldOptions options = Options(seed);
+  options.hostile = true;
+  options.safety_phase = std::chrono::seconds(30);
+  options.spares = seed % 4 == 0 ? 2 : 0;
+  std::cout << "again: " << RepeatCommand(options) << std::endl;
+  const Outcome outcome = RunWorld(options);
+  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
+  EXPECT_GT(outcome.writes, 500U);
+  EXPECT_GT(outcome.lies, 500U);
 }
+
+INSTANTIATE_TEST_SUITE_P(Seeds, HostilePeersTest, testing::Range<std::uint64_t>(1, 9));
 
 TEST(RepeatabilityTest, EqualSeedsGiveEqualRuns) {
   for (const std::uint64_t seed : {101, 102}) {

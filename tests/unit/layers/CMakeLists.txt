@@ -17,3 +17,4 @@ set_tests_properties(layers layers_selftest rules rules_selftest PROPERTIES LABE
 add_test(NAME readme
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py ${PROJECT_SOURCE_DIR})
 set_tests_properties(readme PROPERTIES LABELS unit TIMEOUT 180)
+ringfort_schedule(WAITS layers layers_selftest rules rules_selftest readme)
