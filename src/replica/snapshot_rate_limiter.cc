@@ -1,7 +1,6 @@
 // How fast a node sends snapshots.
 #include "replica/snapshot_rate_limiter.h"
 
-#include <algorithm>
 #include <chrono>
 
 namespace ringfort::replica {
@@ -12,14 +11,12 @@ constexpr Duration kBurst = std::chrono::milliseconds(50);
 
 }  // namespace
 
+SnapshotRateLimiter::SnapshotRateLimiter(std::uint64_t bytes_per_second)
+    : rate_(bytes_per_second, kBurst) {}
+
 Duration SnapshotRateLimiter::Take(std::size_t bytes, MonotonicTime now) {
-  if (bytes_per_second_ == 0) return Duration(0);
-  const double seconds = static_cast<double>(bytes) / static_cast<double>(bytes_per_second_);
-  const auto cost = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
   const std::lock_guard lock(mutex_);
-  const MonotonicTime turn = std::max(paid_at_, now - kBurst);
-  paid_at_ = turn + cost;
-  return std::max(turn - now, Duration(0));
+  return rate_.Take(bytes, now);
 }
 
 }  // namespace ringfort::replica

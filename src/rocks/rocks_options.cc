@@ -9,9 +9,9 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
-#include <rocksdb/rate_limiter.h>
 #include <rocksdb/table.h>
 
+#include "rocks/background_limiter.h"
 #include "rocks/durable_links.h"
 #include "rocks/insert_hints.h"
 #include "rocks/no_options_files.h"
@@ -34,7 +34,9 @@ rocksdb::DBOptions NodeOptions(const Options& options,
                                std::shared_ptr<rocksdb::WriteBufferManager> write_buffers) {
   rocksdb::DBOptions db;
   db.write_buffer_manager = std::move(write_buffers);
-  db.max_background_jobs = 2;  // One flush, one compaction: a node's loops come first.
+  // One flush, one compaction: a node's loops come first. With more, RocksDB 7 may stop writes for
+  // good (its pull request 11764).
+  db.max_background_jobs = 2;
   db.max_open_files = options.open_files_max;
   // Files are deleted in the background: the end of a loop's read must not unlink one.
   db.avoid_unnecessary_blocking_io = true;
@@ -46,13 +48,12 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   // An error is final for the node; RocksDB must not carry on behind its back. (For a full disk
   // this is not enough: see BackgroundErrors.)
   db.max_bgerror_resume_count = 0;
-  // A sync of the log waits for all that the disk was given before it. So tables reach the disk in
-  // small pieces, at an even pace: RocksDB's own period of 100 ms makes bursts (decision 0063).
-  db.bytes_per_sync = 256 * kKiB;
+  // Tables reach the disk in small pieces, at an even pace (decision 0063).
+  db.bytes_per_sync = BackgroundLimiter::kPieceBytes;
   db.writable_file_max_buffer_size = db.bytes_per_sync;
   if (options.background_bytes_per_second > 0) {
-    db.rate_limiter.reset(rocksdb::NewGenericRateLimiter(
-        static_cast<int64_t>(options.background_bytes_per_second), /*refill_period_us=*/2000));
+    db.rate_limiter = std::make_shared<BackgroundLimiter>(
+        static_cast<std::int64_t>(options.background_bytes_per_second));
   }
   db.compaction_readahead_size = 2 * kMiB;
   db.max_manifest_file_size = 64 * kMiB;

@@ -75,9 +75,9 @@ Result<storage::SnapshotFile> Measure(const std::string& path, IoBudget budget) 
   rocksdb::Slice piece;
   storage::SnapshotFile found;
   while (status.ok()) {
-    if (Status waited = budget.Await(kPieceBytes); !waited.ok()) return waited;
     status = file->Read(found.bytes, kPieceBytes, &piece, space.data());
     if (!status.ok() || piece.empty()) break;
+    if (Status waited = budget.Await(piece.size()); !waited.ok()) return waited;
     found.bytes += piece.size();
     found.checksum = Hash64(piece.ToStringView(), found.checksum);
   }
