@@ -97,6 +97,15 @@ rocksdb::IOStatus PatientWrites::NewWritableFile(const std::string& path,
   return status;
 }
 
+// Where RocksDB 7 cannot replace CURRENT, it goes on to remove the manifest that is named there.
+// Other renames must not wait: a table that cannot go to the trash is removed, which makes room.
+rocksdb::IOStatus PatientWrites::RenameFile(const std::string& from, const std::string& to,
+                                            const rocksdb::IOOptions& options,
+                                            rocksdb::IODebugContext* context) {
+  const auto rename = [&] { return target()->RenameFile(from, to, options, context); };
+  return to.ends_with("/CURRENT") ? Repeat(to, rename) : rename();
+}
+
 void PatientWrites::WaitForRoom() {
   // Where it cannot wait, the write itself fails.
   Write(dir_, 0, [] { return rocksdb::IOStatus::OK(); }).PermitUncheckedError();

@@ -114,6 +114,8 @@ class RocksShard final : public storage::ShardData,
   /// once more finds nothing to write. It waits for room on the disk without the lock. Not on a
   /// loop.
   Result<std::unique_lock<std::mutex>> HoldForFlush();
+  /// Those of this replica that have begun; not beyond a full disk or an error. Not on a loop.
+  void AwaitFlushesWhileThereIsRoom() const;
 
   [[nodiscard]] rocksdb::ColumnFamilyHandle* family() const { return place_.family; }
 
@@ -204,7 +206,6 @@ class RocksShard final : public storage::ShardData,
   void FlushSoon(std::unique_lock<std::mutex> applying);
 
   [[nodiscard]] bool IsFlushing() const;
-  void AwaitFlushesWhileThereIsRoom() const;
   /// Of one that RocksDB makes for an export, behind one of ours.
   [[nodiscard]] bool FlushWouldWaitForCompaction() const;
   /// One that only makes reads or a start faster must not bring RocksDB near to slowing writes

@@ -203,7 +203,7 @@ Status RocksStore::Drop(Name name) {
 }
 
 Status RocksStore::MarkDamaged(Name name, const Status& damage) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   const auto found = families_.find(name);
   if (found == families_.end()) {
     return {Code::kNotFound,
@@ -211,10 +211,18 @@ Status RocksStore::MarkDamaged(Name name, const Status& damage) {
   }
   found->second.damage = damage;
   if (maintained_ == name) reclaim_unwanted_ = true;
+  const bool is_marked = marks_->Add(FamilyName(name), damage.message());
+  // In RocksDB 7 a flush goes by the options that it began with (its pull request 13294). It might
+  // stop all writes for a compaction that never comes. What is open is not dropped meanwhile.
+  if (const std::shared_ptr<RocksShard> open = found->second.open.lock()) {
+    lock.unlock();
+    open->AwaitFlushesWhileThereIsRoom();
+    lock.lock();
+  }
   // The files are to stay as they are: a compaction would meet the damage, and stop the node.
   const rocksdb::Status kept =
       db_->SetOptions(found->second.handle, {{"disable_auto_compactions", "true"}});
-  if (marks_->Add(FamilyName(name), damage.message()) && kept.ok()) return {};
+  if (is_marked && kept.ok()) return {};
   return {Code::kIoError, "cannot mark " + FamilyName(name) + " as damaged in " + options_.dir +
                               " (check the disk)"};
 }

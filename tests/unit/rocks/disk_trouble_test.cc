@@ -15,6 +15,7 @@
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include <rocksdb/file_system.h>
 
@@ -41,6 +42,8 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
   std::atomic<int> tables_until_failure{0};
   /// No table can be made.
   std::atomic<bool> full{false};
+  /// So many of the next renames find no room.
+  std::atomic<int> failing_renames{0};
   /// So many of the next reads of tables fail.
   std::atomic<int> failing_reads{0};
   /// Reads of this table that touch this byte end with EIO, so many times.
@@ -60,6 +63,12 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
       *file = std::make_unique<Manifest>(std::move(*file), this);
     }
     return status;
+  }
+  rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to,
+                               const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* context) override {
+    if (failing_renames-- > 0) return rocksdb::IOStatus::NoSpace("no room for a name");
+    return target()->RenameFile(from, to, options, context);
   }
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
                                         const rocksdb::FileOptions& options,
@@ -164,6 +173,29 @@ TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsDropped) {
 TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMade) {
   Open();
   ExpectNoLoopWaitsFor([this] { return store_->Create({kNew}); });
+}
+
+// After a failed rename of CURRENT, RocksDB 7 removes the manifest that it still names.
+TEST_F(DiskTrouble, ANewManifestWaitsForRoomForItsName) {
+  Options options = scratch_.options();
+  options.file_system = disk_;
+  options.write_failures.on_closed_while_full = [] { std::abort(); };
+  const Budgets budgets(options);
+  rocksdb::Options plain(budgets.db, budgets.column_family);
+  plain.create_if_missing = true;
+  plain.max_manifest_file_size = 1;  // Each change begins a new one.
+  for (int start = 0; start < 2; ++start) {
+    rocksdb::DB* opened = nullptr;
+    ASSERT_EQ(rocksdb::DB::Open(plain, options.dir, &opened).ToString(), "OK");
+    const std::unique_ptr<rocksdb::DB> db(opened);
+    budgets.writes->BeginToWait();
+    ASSERT_TRUE(db->Put({}, "key", "value").ok() && db->Flush({}).ok());
+    disk_->failing_renames = 1;
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    db->GetLiveFilesMetaData(&tables);
+    EXPECT_TRUE(db->CompactFiles({}, {tables.at(0).name}, db->NumberLevels() - 1).ok());
+    EXPECT_LT(disk_->failing_renames, 1);
+  }
 }
 
 TEST_F(DiskTrouble, NeitherAScanNorTheEndOfAReplicaWaitsForAnExport) {

@@ -2,10 +2,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "rocks/rocks_store.h"
@@ -98,6 +101,68 @@ TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
   slow_disk.unlock();
   ASSERT_TRUE(data_->Flush().ok());
   EXPECT_FALSE(store_->IsWriteStopped());
+}
+
+/// RocksDB's thread for compactions has other work.
+class WithoutCompactions : public StoreFigures {
+ protected:
+  void SetUp() override {
+    Options options = scratch_.options();
+    options.before_flush = [this] {
+      ++flushes_;
+      const std::lock_guard wait(disk_);
+    };
+    Open(options);
+    rocksdb::Env::Default()->Schedule(
+        [](void* end) {
+          std::unique_ptr<std::future<void>>(static_cast<std::future<void>*>(end))->wait();
+        },
+        new std::future<void>(end_.get_future()));
+  }
+  void TearDown() override {
+    end_.set_value();
+    data_.reset();
+    store_.reset();
+  }
+  void MakeTables(int count) {
+    for (int table = 0; table < count; ++table) {
+      Put();
+      ASSERT_TRUE(data_->Flush().ok());
+    }
+  }
+
+  std::atomic<int> flushes_{0};
+  std::promise<void> end_;
+};
+
+// A flush goes by the options that it began with, and its table is the one too many.
+TEST_F(WithoutCompactions, DataThatAreMarkedDuringAFlushDoNotStopWrites) {
+  MakeTables(rocksdb::ColumnFamilyOptions().level0_stop_writes_trigger - 1);
+  std::unique_lock slow_disk(disk_);
+  flushes_ = 0;
+  Put();
+  EXPECT_FALSE(data_->FlushUntil(std::chrono::steady_clock::now()).ok());
+  ASSERT_TRUE(Await([&] { return flushes_ > 0; }, std::chrono::seconds(30)));
+  auto marked = std::async(std::launch::async, [&] {
+    return store_->MarkDamaged(kName, {Code::kCorruption, "for a test"});
+  });
+  marked.wait_for(std::chrono::milliseconds(200));
+  slow_disk.unlock();
+  EXPECT_TRUE(marked.get().ok());
+  ASSERT_TRUE(Await([&] { return data_->flushed_applied().value() == At(index_); },
+                    std::chrono::seconds(30)));
+  EXPECT_FALSE(store_->IsWriteStopped());
+}
+
+TEST_F(WithoutCompactions, EarlyFlushesEndAtNineTables) {
+  MakeTables(8);
+  for (const bool is_flushed : {true, false}) {
+    index_ += 200'000;
+    Put();
+    std::ignore = store_->FlushEarly();
+    EXPECT_EQ(data_->unflushed_bytes() == 0, is_flushed);
+    data_->AwaitFlushesWhileThereIsRoom();
+  }
 }
 
 }  // namespace
