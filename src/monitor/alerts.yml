@@ -20,6 +20,12 @@ groups:
         annotations:
           summary: "a shard led by {{ $labels.instance }} commits nothing"
           runbook: "A majority does not acknowledge. Look at the other nodes' disks and at the network between them."
+      - alert: RingfortStoreStuck
+        expr: max without(property) (ringfort_store_figure{property=~"num-running-flushes|is-write-stopped"}) > 0 and changes(ringfort_flushed_bytes_total[2m]) == 0
+        for: 1m
+        annotations:
+          summary: "RocksDB on {{ $labels.instance }} flushes nothing any more"
+          runbook: "Its shards' writes will wait. If its disk answers and has room, restart the node."
       - alert: RingfortDiskFull
         expr: ringfort_disk_full > 0
         for: 1m

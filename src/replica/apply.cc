@@ -168,7 +168,7 @@ void Replica::ApplyCommitted() {
   const MonotonicTime now = host_->Now();
   if (CanApply()) next_batch_at_ = NextBatchAt(shard_, now);
   const MonotonicTime end = now + kPassMax;
-  if (!applying_in_pool_) writes_.OnCommitted(now);
+  writes_.OnCommitted(raft_.commit(), now);  // A change of members may commit, too.
   for (int piece = 0; piece < kPiecesPerPass; ++piece) {
     if (!CanApply()) return;
     if (piece > 0 && host_->Now() >= end) break;

@@ -130,6 +130,7 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
   if (std::holds_alternative<raft::VoteReply>(message.body)) replay_spread_.Publish(stopped_);
   // A primary may have sent the entry that removes it, and leads until that is committed.
   if (raft_.members().index != members_before) NoteUnknownReplica(message.from, from.node);
+  writes_.OnCommitted(raft_.commit(), now);
   if (writes_.has_traced()) NoteFollowers(now);
   // Of the acknowledgements of an entry, one commits it. The others need no turn.
   if (!std::holds_alternative<raft::AppendReply>(message.body) || NeedsTurn()) host_->Wake(this);
@@ -244,6 +245,7 @@ void Replica::OnStored(std::uint64_t persist_id, MonotonicTime now, Effects* eff
   }
   if (logged != LogIndex()) writes_.OnLogged(logged, now);
   raft_.OnPersisted(now, done);
+  writes_.OnCommitted(raft_.commit(), now);
   FinishInstall(persist_id);
   if (stopped_) return;  // The shard's cell may be another replica's by now.
   PublishFollows();

@@ -1,6 +1,7 @@
 // Where the time of a request goes on the node that answers it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -22,6 +23,12 @@ struct WriteTimes {
   MonotonicTime committed = kNever;
   /// Its outcome is known, or its time was over.
   MonotonicTime ended = kNever;
+  bool is_applied = false;
+
+  /// From then on it waits only to be applied.
+  [[nodiscard]] MonotonicTime applicable() const {
+    return logged == kNever || committed == kNever ? kNever : std::max(logged, committed);
+  }
 };
 
 /// What lets a replica answer a read.

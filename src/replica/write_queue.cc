@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 
 namespace ringfort::replica {
 
@@ -73,7 +74,20 @@ void WriteQueue::OnProposed(PendingWrite write) {
 }
 
 void WriteQueue::OnLogged(LogIndex index, MonotonicTime now) {
-  if (!proposed_.empty()) logged_.push_back({index, now});
+  NoteStep(&WriteTimes::logged, &logged_, index, now);
+}
+
+void WriteQueue::OnCommitted(LogIndex index, MonotonicTime now) {
+  NoteStep(&WriteTimes::committed, &committed_, index, now);
+}
+
+void WriteQueue::NoteStep(MonotonicTime WriteTimes::*step, std::size_t* noted, LogIndex index,
+                          MonotonicTime now) {
+  for (PendingWrite& write : std::span(proposed_).subspan(*noted)) {
+    if (write.index > index) return;
+    write.times.*step = now;
+    ++*noted;
+  }
 }
 
 void WriteQueue::OnReplicated(NodeId follower, LogIndex match, MonotonicTime now) {
@@ -90,6 +104,8 @@ std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, std::size_t 
                                                     MonotonicTime now) {
   if (proposed_.empty() || proposed_.front().index != index) return std::nullopt;
   std::optional<PendingWrite> write(proposed_.pop_front());
+  if (logged_ > 0) --logged_;
+  if (committed_ > 0) --committed_;
   bytes_ -= write->bytes;
   if (write->reads > 0) {
     window_.Leave(write->reads);
@@ -98,7 +114,7 @@ std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, std::size_t 
   }
   if (write->trace != nullptr) --traced_;
   if (!write->reply) return std::nullopt;
-  write->times.committed = committed_at_;
+  write->times.is_applied = true;
   NoteEnd(&*write, now);
   return write;
 }
@@ -128,8 +144,7 @@ MonotonicTime WriteQueue::NextDeadline(MonotonicTime now) const {
 }
 
 void WriteQueue::FailProposed(const proto::Response& why) {
-  traced_ = 0;
-  logged_.clear();
+  traced_ = logged_ = committed_ = 0;
   for (const PendingWrite& write : proposed_) {
     bytes_ -= write.bytes;
     window_.Leave(write.reads);
@@ -140,8 +155,6 @@ void WriteQueue::FailProposed(const proto::Response& why) {
 }
 
 void WriteQueue::NoteEnd(PendingWrite* write, MonotonicTime now) {
-  while (!logged_.empty() && logged_.front().first < write->index) logged_.pop_front();
-  if (!logged_.empty()) write->times.logged = logged_.front().second;
   write->times.ended = now;
   if (write->trace != nullptr) write->trace->write = write->times;
   RequestTimesListener* const listener = keeper_->times_listener();

@@ -65,8 +65,8 @@ class WriteQueue {
   void OnLogged(LogIndex index, MonotonicTime now);
   /// That follower has the log up to `match`. Only traces need it.
   void OnReplicated(NodeId follower, LogIndex match, MonotonicTime now);
-  /// What is applied next was found committed now.
-  void OnCommitted(MonotonicTime now) { committed_at_ = now; }
+  /// A majority has the log up to `index`.
+  void OnCommitted(LogIndex index, MonotonicTime now);
   /// The write of that entry, to be answered. None: nobody waits for it here.
   /// `work_bytes`: see AppliedEntry.
   [[nodiscard]] std::optional<PendingWrite> TakeApplied(LogIndex index, std::size_t work_bytes,
@@ -87,6 +87,9 @@ class WriteQueue {
  private:
   /// Lets held writes wait for a turn, as far as the window has room.
   void Release();
+  /// The proposed writes up to `index` have made that step; the first `*noted` had before.
+  void NoteStep(MonotonicTime WriteTimes::*step, std::size_t* noted, LogIndex index,
+                MonotonicTime now);
   /// It is about to be answered, or will not be in time.
   void NoteEnd(PendingWrite* write, MonotonicTime now);
 
@@ -103,9 +106,9 @@ class WriteQueue {
   std::size_t bytes_ = 0;
   /// How many of proposed_ have a trace.
   std::size_t traced_ = 0;
-  /// Up to where the own log was synced, and when, as far as proposed_ needs it.
-  Fifo<std::pair<LogIndex, MonotonicTime>> logged_;
-  MonotonicTime committed_at_ = kNever;
+  /// So many of proposed_, from the first on, have the time of that step.
+  std::size_t logged_ = 0;
+  std::size_t committed_ = 0;
 };
 
 }  // namespace ringfort::replica

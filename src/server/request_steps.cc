@@ -51,18 +51,21 @@ void RequestSteps::OnWrite(ShardId shard, const WriteTimes& times) {
   count(0, times.arrived, times.proposed);
   count(1, times.proposed, times.logged);
   count(2, times.proposed, times.committed);
-  if (times.committed != kNever) count(3, times.committed, times.ended);
+  count(3, times.applicable(), times.ended);
   const MonotonicTime begin = times.arrived == kNever ? times.proposed : times.arrived;
   if (slow_ == Duration::zero() || times.ended - begin < slow_) return;
-  std::string line =
-      "a write " + std::string(times.committed == kNever ? "was not done within " : "took ") +
-      Text(times.ended - begin) + ": " + Text(times.proposed - begin) + " in the queue, then ";
+  std::string line = "a write " + std::string(times.is_applied ? "took " : "was not done within ") +
+                     Text(times.ended - begin) + ": " + Text(times.proposed - begin) +
+                     " in the queue, then ";
   line += times.logged == kNever ? "this node's log never had it"
                                  : Text(times.logged - times.proposed) + " for this node's log";
   line += times.committed == kNever
               ? ", and no majority has said that it has it"
-              : ", " + Text(times.committed - times.proposed) + " for a majority's, and " +
-                    Text(times.ended - times.committed) + " to apply it";
+              : ", " + Text(times.committed - times.proposed) + " for a majority's";
+  if (times.applicable() != kNever) {
+    line += ", and " + Text(times.ended - times.applicable()) +
+            (times.is_applied ? " to apply it" : " in which it was not applied");
+  }
   SaySlow(shard, line);
 }
 

@@ -50,7 +50,7 @@ std::vector<proto::TraceStep> StepsOf(const TracedRequest& traced, NodeId self, 
     for (const auto& [node, at] : traced.times.followers) {
       add("replicate", node, write.proposed, at);
     }
-    add("apply", self, write.committed, write.ended);
+    add("apply", self, write.applicable(), write.ended);
     add("answer", self, write.ended, now);
   } else if (read.began != kNever) {
     add(read.way == replica::ReadWay::kReadIndex ? "readindex" : "queue", self, read.arrived,

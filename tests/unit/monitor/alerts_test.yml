@@ -81,3 +81,20 @@ tests:
             exp_annotations:
               summary: "the certificate of a ends in 20d 0h 0m 0s"
               runbook: "Put a new one into its --tls directory: ringfortctl help certs node. Those of clients that were made with it end, too."
+  - interval: 30s
+    input_series:  # a is stuck, b always busy, c idle.
+      - {series: 'ringfort_store_figure{instance="a", property="num-running-flushes"}', values: '0 0 1x10'}
+      - {series: 'ringfort_flushed_bytes_total{instance="a"}', values: '0 100x11'}
+      - {series: 'ringfort_store_figure{instance="b", property="num-running-flushes"}', values: '1x12'}
+      - {series: 'ringfort_flushed_bytes_total{instance="b"}', values: '0+100x12'}
+      - {series: 'ringfort_store_figure{instance="c", property="num-running-flushes"}', values: '0x12'}
+      - {series: 'ringfort_flushed_bytes_total{instance="c"}', values: '100x12'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RingfortStoreStuck}
+      - eval_time: 4m
+        alertname: RingfortStoreStuck
+        exp_alerts:
+          - exp_labels: {instance: a}
+            exp_annotations:
+              summary: "RocksDB on a flushes nothing any more"
+              runbook: "Its shards' writes will wait. If its disk answers and has room, restart the node."

@@ -361,6 +361,34 @@ TEST_F(PrimaryWithColdCache, AppliesAConditionThatNeedsTheDiskInThePool) {
   }
 }
 
+TEST_F(PrimaryWithColdCache, AWaitForTheStoreIsNoWaitForAMajority) {
+  const MonotonicTime began = world_.Now();
+  std::vector<std::shared_ptr<RequestTrace>> traces;
+  // The first is held up in the pool. The last ends first, at its deadline.
+  for (const MonotonicTime deadline : {kForever, kForever, began + milliseconds(50)}) {
+    traces.push_back(std::make_shared<RequestTrace>());
+    world_.replica().Submit({.body = WriteRequest(session_, ++sequence_, {PutIfAbsent("a", "1")}),
+                             .reply = [](const proto::Response&) {},
+                             .deadline = deadline,
+                             .trace = traces.back()});
+    world_.RunReadyPasses();
+    world_.Move(milliseconds(1));
+    ASSERT_TRUE(world_.Sync());
+    world_.Move(milliseconds(1));
+    world_.Acknowledge(2);
+    world_.RunReadyPasses();
+  }
+  const env::Task held_up = world_.TakeFromPool();
+  PassHearing(milliseconds(100));
+  held_up();
+  world_.Settle();
+  for (const auto& trace : traces) {
+    EXPECT_EQ(trace->write.logged, trace->write.proposed + milliseconds(1));
+    EXPECT_EQ(trace->write.committed, trace->write.proposed + milliseconds(2));
+    EXPECT_EQ(trace->write.is_applied, trace != traces.back());
+  }
+}
+
 // Deadlines.
 
 TEST_F(Primary, AWaitingWriteWhoseDeadlinePassesMayYetHappen) {

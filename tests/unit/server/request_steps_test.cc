@@ -31,17 +31,32 @@ class RequestStepsTest : public testing::Test {
                       [this](const std::string& line) { said_.push_back(line); }};
 };
 
+TEST_F(RequestStepsTest, ACommittedWriteThatIsLateSaysWhatItWaitsFor) {
+  for (const MonotonicTime logged : {At(30), kNever}) {
+    steps_.OnWrite(ShardId(7),
+                   {.proposed = At(0), .logged = logged, .committed = At(2), .ended = At(500)});
+  }
+  EXPECT_THAT(said_, testing::Each(testing::HasSubstr("was not done within")));
+  EXPECT_THAT(
+      said_,
+      ElementsAre(
+          testing::EndsWith("2.0 ms for a majority's, and 470.0 ms in which it was not applied"),
+          testing::EndsWith("this node's log never had it, 2.0 ms for a majority's")));
+}
+
 TEST_F(RequestStepsTest, ASlowWriteSaysWhereItWas) {
   replica::WriteTimes times{.arrived = At(0),
                             .proposed = At(2),
                             .logged = At(120),
                             .committed = At(122),
-                            .ended = At(123)};
+                            .ended = At(123),
+                            .is_applied = true};
   steps_.OnWrite(ShardId(7), times);
   times.ended = At(99);
   times.committed = At(98);
   steps_.OnWrite(ShardId(7), times);
   times.committed = times.logged = kNever;
+  times.is_applied = false;
   times.ended = At(5000);
   steps_.OnWrite(ShardId(7), times);
   EXPECT_THAT(
