@@ -19,7 +19,7 @@ def Written():
 
 
 def LongLoad(name, programs, seconds, keys=800_000):
-    """One node is loaded with values of 1,000 bytes as fast as it takes them. Then they are overwritten at a fixed rate."""
+    """One node is loaded with values of 1,000 bytes as fast as it takes them. Then they are overwritten at a fixed rate, and read."""
     shards, buffer_mb = FLUSHES[name]
     load = "put", f"--keys={keys}", "--value_bytes=1000", "--timeout=60s"
     steady = *load, "--phase=run", f"--rate={RATE}", "--burst=12", "--warmup=1ms"
@@ -33,5 +33,7 @@ def LongLoad(name, programs, seconds, keys=800_000):
         flushed, compacted = (after - before for before, after in zip(written, Written()))
         if flushed == 0:
             raise TimeoutError(f"RocksDB did not flush within {seconds} s (give more --seconds)")
+        cpu_us = (ProcessorSeconds(cluster.Pids()) - cpu) * 1e6 / ran["answered"]
+        gets = cluster.BenchWithoutErrors("get", *load[1:], "--phase=run", f"--warmup={100 * seconds}ms", f"--seconds={200 * seconds}ms", "--seed=3")
         return {"loaded_per_second": loaded, **{f"{what}_ms": ran[f"{what}_us"] / 1000 for what in ("p50", "p99", "max")},
-                "node_cpu_us": (ProcessorSeconds(cluster.Pids()) - cpu) * 1e6 / ran["answered"], "compacted_per_flushed": compacted / flushed}
+                "node_cpu_us": cpu_us, "compacted_per_flushed": compacted / flushed, "gets_per_second": gets["ops_per_second"]}

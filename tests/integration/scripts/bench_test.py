@@ -6,12 +6,14 @@ usage: bench_test.py ROOT [CLASS]      (RINGFORT_BIN_DIR names the folder of the
 import json
 import os
 import pathlib
+import runpy
 import signal
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
+import unittest.mock
 import xml.etree.ElementTree
 
 sys.path.insert(0, sys.argv.pop(1) + "/scripts")
@@ -236,10 +238,23 @@ class ScriptTest(unittest.TestCase):
             self.assertGreaterEqual(nodes[column], 300)
         self.assertGreaterEqual(nodes["syncs"], 200)
 
+    def test_more_than_5_percent_more_instructions_fail(self):
+        def Compare(put):
+            counts = [{"put": put, "get": 100}, {"put": 1000, "get": 100}]
+            with (unittest.mock.patch("measuring.instructions.Instructions", side_effect=counts),
+                  unittest.mock.patch("measuring.cluster.StopPolitely"), unittest.mock.patch("shutil.which"),
+                  unittest.mock.patch("sys.argv", ["bench", "instructions", f"--against={BIN}"])):
+                runpy.run_path(str(ROOT / "scripts/bench"), run_name="__main__")
+
+        Compare(put=1050)
+        with self.assertRaisesRegex(SystemExit, "a put takes"):
+            Compare(put=1051)
+
     def test_paired(self):
-        words = "paired --only=put-64 --rounds=1 --seconds=1 --format=json"
-        rows = json.loads(Output([ROOT / "scripts/bench", *words.split(), f"--against={BIN}"]))["paired"]
-        self.assertEqual([(row["figure"], row["errors"]) for row in rows], [("per_second", 0), ("p99", 0), ("nodes_cpu", 0), ("client_cpu", 0)])
+        for name, load in ("paired", "put-64"), ("cold-log", "put-16"):
+            words = f"{name} --only={load} --rounds=1 --seconds=1 --format=json"
+            rows = json.loads(Output([ROOT / "scripts/bench", *words.split(), f"--against={BIN}"]))[name]
+            self.assertEqual([(row["figure"], row["errors"]) for row in rows], [("per_second", 0), ("p99", 0), ("nodes_cpu", 0), ("client_cpu", 0)])
 
 
 if __name__ == "__main__":
