@@ -15,10 +15,10 @@ namespace ringfort::chaos {
 /// The environment's variable that names the file.
 inline constexpr const char* kMachineFile = "RINGFORT_CHAOS_MACHINE";
 
-/// The file's content. All zero: nothing is wrong.
+/// The file's content. All zero: nothing is wrong. scripts/measuring/faulty_disk.py knows where
+/// the fields up to `part` are.
 struct MachineFaults {
-  /// How much longer each read of a table takes, if it may wait. It stands first: there
-  /// scripts/measuring/slow_disk.py writes it.
+  /// How much longer each read of a table takes, if it may wait.
   std::atomic<std::uint32_t> read_delay_us;
   /// Syncs of files and directories whose path holds `part`: 0 work, kStalls do not end before this
   /// changes, else fail with this errno. Written after `part`.

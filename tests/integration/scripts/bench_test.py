@@ -3,6 +3,8 @@
 usage: bench_test.py ROOT [CLASS]      (RINGFORT_BIN_DIR names the folder of the binaries)
 """
 
+import contextlib
+import io
 import json
 import os
 import pathlib
@@ -17,9 +19,9 @@ import unittest.mock
 import xml.etree.ElementTree
 
 sys.path.insert(0, sys.argv.pop(1) + "/scripts")
-from measuring import floods, long_load, syscalls  # noqa: E402
+from measuring import floods, long_load, store_soak, syscalls  # noqa: E402
 from measuring.cluster import BIN, ROOT, Cluster, Output, Until  # noqa: E402
-from measuring.slow_disk import SlowDiskCluster  # noqa: E402
+from measuring.faulty_disk import SlowDiskCluster  # noqa: E402
 
 SANITIZED = b"libjemalloc" not in (BIN / "ringfortd").read_bytes()
 SHORT = ("--keys=200", "--seconds=600ms", "--warmup=10ms")
@@ -255,6 +257,23 @@ class ScriptTest(unittest.TestCase):
             words = f"{name} --only={load} --rounds=1 --seconds=1 --format=json"
             rows = json.loads(Output([ROOT / "scripts/bench", *words.split(), f"--against={BIN}"]))[name]
             self.assertEqual([(row["figure"], row["errors"]) for row in rows], [("per_second", 0), ("p99", 0), ("nodes_cpu", 0), ("client_cpu", 0)])
+
+    @unittest.skipIf(SANITIZED, "their loads would take minutes")
+    def test_tables(self):
+        for words, column, rows, figure in (("ycsb", "workload", list("abcdef"), "times_its_mix"),
+                                            ("growth --only=nodes", "is", [1, 5, 7], "put_cpu_us")):
+            [table] = json.loads(Output([ROOT / "scripts/bench", *words.split(), "--rounds=1", "--seconds=1", "--format=json"])).values()
+            self.assertEqual([row[column] for row in table if row[figure] > 0], rows)
+
+    @unittest.skipIf(SANITIZED, "its loads would take minutes")
+    def test_a_round_of_the_store_soak(self):
+        with tempfile.TemporaryDirectory() as folder:
+            out = pathlib.Path(folder)
+            self.assertTrue(store_soak.Round(out, seed=3, seconds=4))
+            with unittest.mock.patch.object(store_soak, "LARGE_LOADS", ["get --phase=run --prefix=absent/"]), contextlib.redirect_stdout(io.StringIO()) as said:
+                self.assertFalse(store_soak.Round(out, seed=3, seconds=1))
+            self.assertIn("NotFound", said.getvalue())
+            self.assertTrue((out / "node-1.log").exists())
 
 
 if __name__ == "__main__":
