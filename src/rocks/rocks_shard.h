@@ -184,6 +184,8 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] bool MayOverfill() const;
   /// Leaves recent_ to the drainer. False: it is not worth that, or the drainer is behind.
   bool TryHandOver();
+  /// The disk has room, and the store no error.
+  [[nodiscard]] bool CanFlushesEnd() const;
   /// Adds a delete for each entry of the range, of RocksDB and of `batch` itself; false: they are
   /// many, or not all in memory. Both lists are drained. Adds its bytes to `work`.
   bool DeleteFew(const storage::Mutation& range, std::vector<storage::Mutation>* batch,

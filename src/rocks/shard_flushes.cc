@@ -21,6 +21,13 @@ constexpr std::uint64_t kLevel0TablesMax = 18;
 constexpr std::chrono::milliseconds kCompactionLookPause{50};
 constexpr std::chrono::microseconds kFlushLookPauseMin{100};
 constexpr std::chrono::microseconds kFlushLookPauseMax{2000};
+/// Others may take the room that each flush makes.
+constexpr std::chrono::seconds kOtherFlushesWaitMax{2};
+
+bool IsAnyFlushRunning(rocksdb::DB* db) {
+  std::uint64_t running = 0;
+  return db->GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &running) && running > 0;
+}
 
 }  // namespace
 
@@ -36,22 +43,34 @@ Status RocksShard::MakeRoom(bool may_wait) {
   if (!may_wait) {
     return {Code::kOverloaded, "the memory for writes is full (try again once some is flushed)"};
   }
-  // Gives back this replica's own memory, behind the flushes that are under way. On a full disk
-  // that could take for ever, and reads wait for what is committed: it is applied beyond the
-  // budget. It is little, since a node takes no writes once it has noticed.
-  if (!IsFlushing()) {
-    // Where others hold RocksDB's writes up, this one waits for them, too.
-    const Status begun = BeginFlush(may_wait);
-    if (!begun.ok() && begun.code() != Code::kOverloaded) return begun;
+  // Any flush makes room: its own would come behind all that wait (decision 0066). But readers may
+  // hold memory that no flush frees, so to have given back its own is always enough.
+  const auto own_from = std::chrono::steady_clock::now() + kOtherFlushesWaitMax;
+  for (bool gives_own = false; place_.flushes->IsExhausted() && CanFlushesEnd();) {
+    if (IsFlushing()) {
+      gives_own = true;
+    } else if (gives_own) {
+      break;
+    } else if (!IsAnyFlushRunning(place_.db) || std::chrono::steady_clock::now() >= own_from) {
+      // Where others hold RocksDB's writes up, this one waits for them, too.
+      const Status begun = BeginFlush(may_wait);
+      if (!begun.ok() && begun.code() != Code::kOverloaded) return begun;
+      gives_own = true;
+      continue;
+    }
+    std::this_thread::sleep_for(kFlushLookPauseMax);
   }
-  AwaitFlushesWhileThereIsRoom();
+  // On a full disk it is applied beyond the budget, since reads wait for what is committed. It is
+  // little: a node takes no writes once it has noticed.
   return {};
 }
 
+bool RocksShard::CanFlushesEnd() const {
+  return !place_.writes->IsWaiting() && place_.errors->health().ok();
+}
+
 void RocksShard::AwaitFlushesWhileThereIsRoom() const {
-  while (IsFlushing() && !place_.writes->IsWaiting() && place_.errors->health().ok()) {
-    std::this_thread::sleep_for(kFlushLookPauseMax);
-  }
+  while (IsFlushing() && CanFlushesEnd()) std::this_thread::sleep_for(kFlushLookPauseMax);
 }
 
 bool RocksShard::HidesMany() const {

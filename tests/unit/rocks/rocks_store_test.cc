@@ -386,6 +386,29 @@ TEST(RocksStore, MemoryForWritesIsBounded) {
   for (const auto& data : shards) EXPECT_GE(data->flushed_applied().value(), At(50));
 }
 
+// Decision 0066. Eight flushes of 0.25 s each wait, and the shard's own would be the ninth.
+TEST(RocksStore, AWriteThatLacksMemoryDoesNotWaitForAllFlushes) {
+  const ScratchDir scratch;
+  Options options = scratch.options();
+  options.write_buffer_bytes = 1 << 20;
+  options.background_bytes_per_second = 1 << 20;
+  const auto store = Open(options);
+  std::vector<ShardStore::Name> names;
+  for (std::uint32_t shard = 0; shard < 32; ++shard)
+    names.push_back({ShardId(shard), Generation(1)});
+  ASSERT_TRUE(store->Create(names).ok());
+  std::vector<std::shared_ptr<ShardData>> shards;
+  for (const ShardStore::Name& name : names) shards.push_back(store->Open(name).value());
+  ASSERT_TRUE(shards.back()->Apply({{.key = "k", .value = "v"}}, At(1), true).ok());
+  const Mutation put{.key = "k", .value = std::string(256 << 10, 'x')};
+  std::size_t filled = 0;
+  while (shards[filled]->Apply({put}, At(1), /*may_wait=*/false).ok()) ASSERT_LT(++filled, 31U);
+  ASSERT_GE(filled, 7U);
+  ASSERT_TRUE(shards.back()->Apply({put}, At(2), /*may_wait=*/true).ok());
+  EXPECT_EQ(shards.front()->flushed_applied().value(), At(1));
+  EXPECT_LT(shards[filled - 1]->flushed_applied().value(), At(1));
+}
+
 TEST(RocksStore, EmptyMemtablesDoNotFillTheMemoryForWrites) {
   const ScratchDir scratch;
   Options options = scratch.options();
