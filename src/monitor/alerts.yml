@@ -25,7 +25,7 @@ groups:
         for: 1m
         annotations:
           summary: "RocksDB on {{ $labels.instance }} flushes nothing any more"
-          runbook: "Its shards' writes will wait. If its disk answers and has room, restart the node."
+          runbook: "It hands its shards over, and its log grows. If its disk answers and has room, restart the node."
       - alert: RingfortDiskFull
         expr: ringfort_disk_full > 0
         for: 1m

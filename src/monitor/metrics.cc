@@ -186,6 +186,13 @@ void AddCounters(const proto::NodeStatus& status, Families* out) {
                  {{"node", std::to_string(node)}});
       continue;
     }
+    if (counter.name() == "apply_lag_ms") {
+      out->Gauge(
+          "ringfort_apply_lag_seconds",
+          "For at least how long committed entries wait to be applied, in the slowest replica.",
+          value / 1000);
+      continue;
+    }
     const auto named = std::ranges::find(kNamed, counter.name(), &Named::counter);
     if (named == kNamed.end()) continue;
     Labels labels;

@@ -59,6 +59,7 @@ struct Part {
   /// What the newest entries of their logs take in memory.
   std::uint64_t log_bytes = 0;
   std::uint64_t quiesced = 0;
+  Duration apply_lag{0};
   std::vector<ShardId> caught_up;
   /// Of the hot keys in `replicas`.
   std::size_t key_bytes = 0;
@@ -68,6 +69,7 @@ struct Part {
     digest += DigestOf(replica);
     log_bytes += replica.raft().log().cached_bytes();
     quiesced += replica.IsQuiesced() ? 1 : 0;
+    apply_lag = std::max(apply_lag, replica.apply_lag());
   }
 
   void AddStatus(replica::Replica& replica, bool is_meta, std::size_t key_bytes_max,
@@ -154,6 +156,7 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
           std::uint64_t digest = 0;
           std::uint64_t log_bytes = 0;
           std::uint64_t quiesced = 0;
+          Duration apply_lag{0};
           AddBusiest(parts, asked.busiest(), &replicas);
           for (Part& part : parts) {
             for (auto& one : *part.replicas.mutable_replicas())
@@ -163,10 +166,12 @@ void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
             digest += part.digest;
             log_bytes += part.log_bytes;
             quiesced += part.quiesced;
+            apply_lag = std::max(apply_lag, part.apply_lag);
           }
           replicas.set_replicas_digest(digest);
           Count("log_entries_bytes", log_bytes, &replicas);
           Count("replicas_quiesced", quiesced, &replicas);
+          Count("apply_lag_ms", Milliseconds(apply_lag), &replicas);
           if (waited_for.empty()) {
             const std::uint64_t behind = caught_up_ ? 0 : ShardsBehind(*map(), self_.node, parts);
             caught_up_ = behind == 0;

@@ -126,6 +126,9 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   [[nodiscard]] replica::TimeOfDay ReadTimeOfDay(MonotonicTime now) const override {
     return liveness_->clock().Read(now);
   }
+  [[nodiscard]] bool IsShuttingDown(NodeId node) const override {
+    return liveness_->IsShuttingDown(node);
+  }
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const override {
     return node == self_.node ? disk_.room() : liveness_->RoomOf(node);
   }

@@ -40,14 +40,15 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
   ShardLoop::Services services;
   services.self = self_.node;
   services.loop = loop;
-  services.pools = {services_->pool, services_->apply_pool, services_->chunk_pool,
-                    services_->shard_pool};
+  services.pools = {services_->pool, services_->apply_pool, services_->log_pool,
+                    services_->chunk_pool, services_->shard_pool};
   services.transport = services_->transport;
   services.log = services_->log;
   services.on_leads = [this](ShardId shard, std::optional<Term> term, std::vector<NodeId> peers) {
     owner_->OnLeads(shard, term, std::move(peers));
   };
   services.promised_until = [this](NodeId node) { return owner_->PromisedUntil(node); };
+  services.is_shutting_down = [this](NodeId node) { return owner_->IsShuttingDown(node); };
   services.room_of = [this](NodeId node) { return owner_->RoomOf(node); };
   services.time_of_day = [this](MonotonicTime now) { return owner_->ReadTimeOfDay(now); };
   services.say = [this](ShardId shard, const std::string& line) {
@@ -65,6 +66,15 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
   services.count_places = [this](ShardId shard) { return map_->CountPlaces(shard); };
 
   services.awaited_replays = awaited_replays_;
+  services.applies = applies_;
+  if (loop == services_->loops.front()) {  // All loops see the same.
+    services.on_store_stall = [this](bool stalled) {
+      services_->log_line(stalled
+                              ? "the store holds committed writes up; if that lasts, other nodes "
+                                "take its shards over (see ringfortctl doctor)"
+                              : "the store takes writes again");
+    };
+  }
   services.take_snapshot_slot = [this] { return snapshot_slots_.Take(); };
   services.take_snapshot_bytes = [this](std::size_t bytes) {
     snapshot_bytes_sent_.fetch_add(bytes, std::memory_order_relaxed);

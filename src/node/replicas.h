@@ -45,6 +45,7 @@ class Replicas {
     virtual void OnLeads(ShardId shard, std::optional<Term> term, std::vector<NodeId> peers) = 0;
     /// Until when this node has promised that one not to elect another.
     [[nodiscard]] virtual MonotonicTime PromisedUntil(NodeId node) const = 0;
+    [[nodiscard]] virtual bool IsShuttingDown(NodeId node) const = 0;
     /// Of this node, too.
     [[nodiscard]] virtual storage::DiskRoom RoomOf(NodeId node) const = 0;
     [[nodiscard]] virtual replica::TimeOfDay ReadTimeOfDay(MonotonicTime now) const = 0;
@@ -142,6 +143,8 @@ class Replicas {
   DamageWatch damage_;
   replica::SnapshotRateLimiter snapshot_rate_limiter_;
   replica::AwaitedReplays awaited_replays_;
+  const std::shared_ptr<ShardLoop::ApplyCounts> applies_ =
+      std::make_shared<ShardLoop::ApplyCounts>();
   replica::SnapshotSlots snapshot_slots_;
 
   /// Until Run.

@@ -152,9 +152,12 @@ void ShardLoop::PostReadyPass() {
 }
 
 void ShardLoop::RunInPool(replica::Pool pool, const void* asker, env::Task work, env::Task then) {
+  const bool applies = pool == replica::Pool::kApplies;
+  if (applies) ++services_.applies->posted;
   services_.pools.at(static_cast<std::size_t>(pool))
-      ->PostFor(asker, [this, work = std::move(work), then = std::move(then)] {
+      ->PostFor(asker, [this, applies, work = std::move(work), then = std::move(then)] {
         work();
+        if (applies) ++services_.applies->done;
         services_.loop->Post(then);
       });
 }

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/stall_watch.h"
 #include "base/time.h"
 #include "env/loop.h"
 #include "env/transport.h"
@@ -70,12 +71,18 @@ struct ShardLoopOptions {
 /// on the loop, but for those that say otherwise.
 class ShardLoop final : public replica::Host {
  public:
+  /// Tasks of all of a node's loops in replica::Pool::kApplies.
+  struct ApplyCounts {
+    std::atomic<std::uint64_t> posted{0};
+    std::atomic<std::uint64_t> done{0};
+  };
+
   struct Services {
     /// Of this node.
     NodeId self;
     env::Loop* loop;
     /// By replica::Pool.
-    std::array<env::Executor*, 4> pools;
+    std::array<env::Executor*, 5> pools;
     env::Transport* transport;
     storage::LogStore* log;
     /// Called on the loop.
@@ -110,6 +117,11 @@ class ShardLoop final : public replica::Host {
     /// See replica::Host. Thread-safe.
     std::function<std::uint64_t()> draw_secret = nullptr;
     replica::AwaitedReplays awaited_replays = {};
+    /// Thread-safe.
+    std::function<bool(NodeId)> is_shutting_down = [](NodeId) { return false; };
+    std::shared_ptr<ApplyCounts> applies = std::make_shared<ApplyCounts>();
+    /// store_stalled_for() has left zero, or has come back to it.
+    std::function<void(bool stalled)> on_store_stall = [](bool) {};
     /// Whether the cluster map has the shard on that node, or on its way there. Thread-safe.
     std::function<bool(ShardId, NodeId)> is_placed_on = [](ShardId, NodeId) { return true; };
     std::function<std::size_t(ShardId)> count_places = [](ShardId) { return SIZE_MAX; };
@@ -201,12 +213,16 @@ class ShardLoop final : public replica::Host {
   }
   [[nodiscard]] bool IsDown(NodeId node) const override { return down_.contains(node); }
   [[nodiscard]] bool IsUnreachable(NodeId node) const override;
+  [[nodiscard]] bool IsShuttingDown(NodeId node) const override {
+    return services_.is_shutting_down(node);
+  }
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const override {
     return services_.room_of(node);
   }
   [[nodiscard]] storage::DiskRoom OwnRoom() const override {
     return services_.room_of(services_.self);
   }
+  [[nodiscard]] Duration store_stalled_for() const override { return store_stalled_for_; }
   [[nodiscard]] replica::TimeOfDay ReadTimeOfDay(MonotonicTime now) const override {
     return services_.time_of_day(now);
   }
@@ -347,6 +363,7 @@ class ShardLoop final : public replica::Host {
   void Watch();
   /// Returns when the log write that is under way will have taken too long.
   MonotonicTime StepDownWhenStalled(MonotonicTime now);
+  void LookAtStore(MonotonicTime now);
   /// Unless it gets a tick before.
   void TickAfter(Slot* slot, MonotonicTime deadline);
   void TickDue(MonotonicTime when);
@@ -380,6 +397,8 @@ class ShardLoop final : public replica::Host {
   std::map<ShardId, std::unique_ptr<replica::Seeding>> seedings_;
   std::set<NodeId> down_;
   MonotonicTime handed_over_at_ = kNever;
+  StallWatch<std::uint64_t> store_watch_;
+  Duration store_stalled_for_{0};
   /// Grows with each heartbeat and each acknowledgement.
   std::uint64_t heard_ = 1;
   /// Between passes: the updates that wait for Store, the messages that a sync has set free, and

@@ -20,6 +20,7 @@ void ShardLoop::Watch() {
   const MonotonicTime now = Now();
   turned_at_.store(now, std::memory_order_relaxed);
   const MonotonicTime stalled_at = StepDownWhenStalled(now);
+  LookAtStore(now);
   HandOverWhenFull(now);
   const MonotonicTime overdue_at = LookAtPeers(now);
   for (const auto& [shard, seeding] : seedings_) seeding->Tick();
@@ -38,14 +39,27 @@ MonotonicTime ShardLoop::StepDownWhenStalled(MonotonicTime now) {
   return kForever;
 }
 
+// [liveness.stalled-apply]. Else each shard would find it out by a write of its own.
+void ShardLoop::LookAtStore(MonotonicTime now) {
+  // One task alone may wait for its own shard's export.
+  const Duration waited =
+      store_watch_.Look(services_.applies->done + 1, services_.applies->posted, now);
+  const bool was_stalled = store_stalled_for_ > Duration(0);
+  const bool is_stalled = waited > options_.stall_max;
+  store_stalled_for_ = is_stalled ? waited : Duration(0);
+  if (is_stalled || was_stalled) ActivateAll();
+  if (is_stalled != was_stalled) services_.on_store_stall(is_stalled);
+}
+
 // A primary whose disk is full would refuse what another may still take.
 void ShardLoop::HandOverWhenFull(MonotonicTime now) {
   if (OwnRoom() == storage::DiskRoom::kEnough) return;
   if (handed_over_at_ != kNever && now - handed_over_at_ < options_.stall_max) return;
   handed_over_at_ = now;
-  ForEach([this, now](replica::Replica& replica) {
-    replica.HandOver([this](NodeId node) { return RoomOf(node) == storage::DiskRoom::kEnough; },
-                     now);
+  const auto has_room = [this](NodeId node) { return RoomOf(node) == storage::DiskRoom::kEnough; };
+  ForEach([&](replica::Replica& replica) {
+    // Reads and deletes are served here, and would wait there.
+    if (!replica.SuccessorHasBacklog(has_room)) replica.HandOver(has_room, now);
   });
 }
 

@@ -54,7 +54,7 @@ bool Raft::IsReplaying() const {
 }
 
 bool Raft::HasApplyBacklog() const {
-  return IsReplaying() || commit_ - applied_ > kBacklogEntriesMax;
+  return applies_slowly_ || IsReplaying() || commit_ - applied_ > kBacklogEntriesMax;
 }
 
 // A new primary tells a stale commit index until it has committed in its own term.
@@ -180,6 +180,11 @@ void Raft::OnApplied(LogIndex index) {
   applied_ = index;
   EvictCache();
   if (following_.told_of_backlog && !HasApplyBacklog()) TellAgain();
+}
+
+void Raft::SetAppliesSlowly(bool slowly) {
+  if (std::exchange(applies_slowly_, slowly) == slowly) return;
+  if (following_.told_of_backlog != HasApplyBacklog()) TellAgain();
 }
 
 Ready Raft::TakeReady(MonotonicTime now) {

@@ -117,6 +117,8 @@ class Raft {
   void OnPersisted(MonotonicTime now, std::uint64_t persist_id);
   /// The state machine has applied everything up to `index`.
   void OnApplied(LogIndex index);
+  /// Committed entries wait long for the state machine: a backlog, however few they are.
+  void SetAppliesSlowly(bool slowly);
   /// Entries that a Fetch asked for; empty when they could not be read (it is tried again later).
   void OnFetched(MonotonicTime now, ReplicaId follower, std::vector<Entry> entries);
   /// Instead: what the follower lacks cannot be read here any more.
@@ -220,6 +222,7 @@ class Raft {
   [[nodiscard]] LogIndex applicable() const { return commit_ < durable_ ? commit_ : durable_; }
   [[nodiscard]] bool suspect() const { return hard_state_.suspect; }
   [[nodiscard]] bool damaged() const { return damaged_; }
+  [[nodiscard]] bool applies_slowly() const { return applies_slowly_; }
   /// A primary that has committed in its term: it can answer [lease.first-commit].
   [[nodiscard]] bool serving() const {
     return role_ == Role::kPrimary && commit_ >= leading_.term_start;
@@ -398,6 +401,7 @@ class Raft {
   /// The state machine's data are damaged; and a snapshot would be taken in place of them.
   bool damaged_ = false;
   bool wants_snapshot_ = false;
+  bool applies_slowly_ = false;
   VoteLockout lockout_;
 
   Following following_;

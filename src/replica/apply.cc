@@ -26,6 +26,9 @@ constexpr Duration kApplyInterval = std::chrono::milliseconds(20);
 constexpr Duration kQuietBeforeTick = kApplyInterval / 2;
 // So many committed entries do not wait for that.
 constexpr std::uint64_t kEntriesLaterMax = 64;
+// In election timeouts. Where all stores stall at once, followers have told so by the first.
+constexpr int kTimeoutsOfAStall = 2;
+constexpr int kTimeoutsOfALongStall = 20;
 
 /// Each shard has its own phase. Else followers that once applied together would do so ever after.
 MonotonicTime NextBatchAt(ShardId shard, MonotonicTime now) {
@@ -139,6 +142,36 @@ bool Replica::AppliesLate() {
 
 void Replica::TickApply(MonotonicTime now) {
   if (CanApply() && now >= turned_at_ + kQuietBeforeTick) apply_due_ = true;
+  // Damage has its own rules.
+  apply_lag_.Look(raft_.applied(), apply_blocked_ ? LogIndex() : raft_.applicable(), now);
+  raft_.SetAppliesSlowly(std::max(apply_lag_.lately(), host_->store_stalled_for()) >
+                         options_.raft.election_timeout / 2);
+  HandOverWhenStalled(now);
+}
+
+// [liveness.stalled-apply]
+void Replica::HandOverWhenStalled(MonotonicTime now) {
+  const Duration store_stalled_for = host_->store_stalled_for();
+  const Duration stalled_for = std::max(apply_lag_.waited(), store_stalled_for);
+  if (stalled_for <= kTimeoutsOfAStall * options_.raft.election_timeout) return;
+  if (!raft_.serving() || raft_.transferring_to()) return;
+  const bool is_long = stalled_for > kTimeoutsOfALongStall * options_.raft.election_timeout;
+  // An export holds applies up, and the successor would begin it anew.
+  const auto has_begun = [](const auto& sender) { return sender.second->has_begun(); };
+  if (!is_long && std::ranges::any_of(senders_, has_begun)) return;
+  const auto room = is_long ? storage::DiskRoom::kFull : storage::DiskRoom::kEnough;
+  const auto does_better = [this, room](NodeId node) {
+    const raft::Progress* progress = ProgressOf(ReplicaOn(node));
+    return progress != nullptr && !progress->OwesNews(apply_lag_.timed()) &&
+           progress->match >= raft_.commit() && host_->RoomOf(node) <= room &&
+           !host_->IsUnreachable(node) && !host_->IsShuttingDown(node);
+  };
+  // Of its whole store the node tells once.
+  if (!HandOver(does_better, now) || store_stalled_for > Duration(0)) return;
+  const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(stalled_for);
+  host_->Say(*this, "hands its role over: committed writes have waited for " +
+                        std::to_string(waited.count()) +
+                        " ms to be applied here (if that goes on, look at the disk of the data)");
 }
 
 void Replica::ApplyOrQueue(MonotonicTime now, Effects* effects) {

@@ -26,8 +26,10 @@ class Replica;
 enum class Pool : std::uint8_t {
   /// What a request waits for.
   kRequests,
-  /// What an apply or the log waits for: never behind requests.
+  /// What an apply waits for: never behind requests.
   kApplies,
+  /// Reads of the log for a follower or a repair: never behind what waits for the store.
+  kLog,
   /// A snapshot's chunks, whose other end gives up on who is silent for long.
   kChunks,
   /// What reads all files of a shard: minutes perhaps, and one at a time.
@@ -60,10 +62,15 @@ class Neighbours {
   /// Whether the node has stopped acknowledging heartbeats. When that ends, each replica gets a
   /// tick [liveness.unreachable].
   [[nodiscard]] virtual bool IsUnreachable(NodeId node) const = 0;
+  /// Whether the node has said that it is about to stop.
+  [[nodiscard]] virtual bool IsShuttingDown(NodeId node) const = 0;
   /// The room on the node's disks, as far as is known.
   [[nodiscard]] virtual storage::DiskRoom RoomOf(NodeId node) const = 0;
   /// The room on this node's own disk.
   [[nodiscard]] virtual storage::DiskRoom OwnRoom() const = 0;
+  /// For how long none of this node's work in Pool::kApplies has ended, though several tasks wait.
+  /// Zero until that is long. When it changes, each replica gets a tick [liveness.stalled-apply].
+  [[nodiscard]] virtual Duration store_stalled_for() const = 0;
   /// What the nodes' clocks showed at `now`, a reading of Now().
   [[nodiscard]] virtual TimeOfDay ReadTimeOfDay(MonotonicTime now) const = 0;
   /// Sends a message that is no Raft message. Best effort.

@@ -96,7 +96,7 @@ void Replica::ReadRestOfLog(const std::shared_ptr<Repair>& repair) {
            if (repair->status.code() == Code::kUnavailable) return host_->Wake(this);
            FinishRepair(repair);
          },
-         Pool::kApplies);
+         Pool::kLog);
 }
 
 void Replica::FinishRepair(const std::shared_ptr<Repair>& finished) {

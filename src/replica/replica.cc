@@ -410,7 +410,7 @@ void Replica::Fetch(const raft::Fetch& fetch) {
         }
         host_->Wake(this);
       },
-      Pool::kApplies);
+      Pool::kLog);
 }
 
 void Replica::Send(std::vector<raft::Message>&& messages, Effects* effects) const {

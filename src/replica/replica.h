@@ -18,12 +18,13 @@
 
 #include "base/fifo.h"
 #include "base/ids.h"
+#include "base/stall_watch.h"
 #include "base/time.h"
 #include "env/loop.h"
 #include "env/transport.h"
 #include "raft/raft.h"
 #include "replica/age_proof.h"
-#include "replica/commit_watch.h"
+#include "replica/apply_lag.h"
 #include "replica/host.h"
 #include "replica/liveness_cell.h"
 #include "replica/load_meter.h"
@@ -208,6 +209,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   [[nodiscard]] const std::shared_ptr<storage::ShardData>& data() const { return data_; }
   [[nodiscard]] ReplicaId self() const { return raft_.self(); }
   [[nodiscard]] storage::Generation generation() const { return generation_; }
+  [[nodiscard]] Duration apply_lag() const { return apply_lag_.lately(); }
   /// Of its data a part cannot be read.
   [[nodiscard]] bool is_damaged() const { return !damage_.empty(); }
   /// Nothing is under way: until an event comes it needs no turn and no tick.
@@ -369,6 +371,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // apply.cc: the state machine.
   void TickApply(MonotonicTime now);
+  void HandOverWhenStalled(MonotonicTime now);
   void ApplyOrQueue(MonotonicTime now, Effects* effects);
   void ApplyCommitted();
   [[nodiscard]] bool CanApply() const {
@@ -477,7 +480,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::shared_ptr<ShardChecksummer> checksummer_;
   std::optional<ShardSum> sum_;
   std::size_t session_count_ = 0;
-  CommitWatch commit_watch_;
+  StallWatch<LogIndex> commit_watch_;
+  ApplyLag apply_lag_;
   OpeningRate opening_rate_;
   /// As of the last call of AppliesLate.
   LogIndex was_applicable_;

@@ -33,7 +33,9 @@ proto::Response Replica::NotPrimary(Effect effect) const {
 // is answered there as it was here.
 void Replica::FailPending() {
   writes_.FailProposed(NotPrimary(Effect::kUnknown));
-  for (const Request& read : reads_.TakeUnconfirmed()) read.reply(NotPrimary(Effect::kNotApplied));
+  for (const Request& read : raft_.applies_slowly() ? reads_.TakeAll() : reads_.TakeUnconfirmed()) {
+    read.reply(NotPrimary(Effect::kNotApplied));
+  }
   stale_replicas_.clear();
 }
 

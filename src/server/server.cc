@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t kPoolParallelism = 4;
 constexpr std::size_t kApplyParallelism = 2;
+constexpr std::size_t kLogParallelism = 2;
 constexpr std::uint32_t kEventLinesPerSecond = 10;
 /// Of one shard's log: what its followers usually lack.
 constexpr std::size_t kLogCacheLeast = std::size_t{128} << 10;
@@ -63,6 +64,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   OpenTraces();
   pool_ = std::make_unique<net::BlockingPool>(kPoolParallelism, "pool", disk_threads_);
   apply_pool_ = std::make_unique<net::BlockingPool>(kApplyParallelism, "apply", disk_threads_);
+  log_pool_ = std::make_unique<net::BlockingPool>(kLogParallelism, "log-reads");
   chunk_pool_ = std::make_unique<net::BlockingPool>(1, "chunks");
   shard_pool_ = std::make_unique<net::BlockingPool>(1, "whole-shards");
   node::NodeServices services;
@@ -106,6 +108,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   }
   services.pool = pool_.get();
   services.apply_pool = apply_pool_.get();
+  services.log_pool = log_pool_.get();
   services.chunk_pool = chunk_pool_.get();
   services.shard_pool = shard_pool_.get();
   services.transport = links_.get();
@@ -134,7 +137,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
                                          [this] { AddLoadPoint(); });
   disk_watch_ = std::make_unique<DiskWatch>(
       std::vector<std::string>{flags_.data_dir, dir_->log_dir(), dir_->data_dir()},
-      flags_.disk_reserve_bytes, loops.front(), pool_.get(),
+      flags_.disk_reserve_bytes, loops.front(), log_pool_.get(),
       [this](storage::DiskRoom room, const storage::DiskSpace& space) {
         store_chores_->SetRoom(room);
         node_->SetRoom(room, space.free_bytes,
@@ -215,7 +218,7 @@ Server::~Server() {
   if (shards_ != nullptr) shards_->EndWaiting();
   // Their tasks read the log, and wait for it.
   for (net::BlockingPool* pool :
-       {pool_.get(), apply_pool_.get(), chunk_pool_.get(), shard_pool_.get()}) {
+       {pool_.get(), apply_pool_.get(), log_pool_.get(), chunk_pool_.get(), shard_pool_.get()}) {
     if (pool != nullptr) pool->Stop();
   }
   // Finishes what was handed in, while its callbacks still find the loops.

@@ -156,6 +156,8 @@ class Server final : private net::RequestHandler {
   std::vector<std::unique_ptr<net::EventLoop>> loops_;
   std::unique_ptr<net::BlockingPool> pool_;
   std::unique_ptr<net::BlockingPool> apply_pool_;
+  /// Also looks at the room on the disks: the log grows while the store stands still.
+  std::unique_ptr<net::BlockingPool> log_pool_;
   std::unique_ptr<net::BlockingPool> chunk_pool_;
   std::unique_ptr<net::BlockingPool> shard_pool_;
   std::unique_ptr<env::TransportEvents> late_events_;

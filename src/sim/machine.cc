@@ -88,7 +88,8 @@ Listener Machine::listener() const {
 node::NodeServices Machine::Services() {
   node::NodeServices services;
   services.loops = {&running_->loop};
-  services.pool = services.apply_pool = services.chunk_pool = services.shard_pool = &running_->pool;
+  services.pool = services.apply_pool = services.log_pool = services.chunk_pool =
+      services.shard_pool = &running_->pool;
   services.transport = &running_->transport;
   services.log = &log_;
   services.shards = &shards_;

@@ -42,11 +42,19 @@ class FaultyDisk : public Accounting {
   }
   void Mend() { machine_.MendDisk(); }
 
+  static void OverfillMemtables(Client& client) {
+    const std::string value(64 << 10, 'v');
+    for (int i = 0; i < 400; ++i) {
+      const auto put = client.Put("large " + std::to_string(i), value);
+      ASSERT_TRUE(put.ok()) << i << ": " << put.status().ToString();
+    }
+  }
+
   /// Every shard is served, and by other nodes than this one.
   bool ServedWithout(Client& client, std::uint32_t node) {
     std::vector<bool> served(16);
     for (std::uint32_t other = 1; other <= 3; ++other) {
-      if (other == node) continue;
+      if (other == node || !cluster_.Runs(other)) continue;
       auto status = client.NodeStatus(other, {.timeout = seconds(2)});
       if (!status.ok()) return false;
       for (const ReplicaView& replica : status->replicas) {
@@ -116,6 +124,39 @@ TEST_F(FaultyDisk, ThatFailsASyncStopsTheNode) {
   StopWriters();
   ASSERT_TRUE(Eventually(seconds(60), [this] { return CaughtUp(); })) << cluster_.Output(victim);
   Account();
+}
+
+// [liveness.stalled-apply]
+TEST_F(FaultyDisk, ThatStallsUnderTheDataHandsItsShardsOver) {
+  StartWriters(4, seconds(120));
+  Client client = cluster_.Connect(seconds(20));
+  const std::uint32_t victim = cluster_.Busiest(client);
+  Break(victim, "data/", 0);
+  ASSERT_NO_FATAL_FAILURE(OverfillMemtables(client));
+  EXPECT_TRUE(Eventually(seconds(20), [&] { return ServedWithout(client, victim); }));
+  const auto status = client.NodeStatus(victim);
+  ASSERT_TRUE(status.ok()) << status.status().ToString();
+  const auto lag = std::ranges::find(status->counters, "apply_lag_ms", &CounterView::name);
+  ASSERT_NE(lag, status->counters.end());
+  EXPECT_GT(lag->value, 1000U);
+  Mend();
+  EXPECT_TRUE(Eventually(seconds(60), [&] { return !ServedWithout(client, victim); }));
+  StopWriters();
+  ASSERT_TRUE(Eventually(seconds(30), [this] { return CaughtUp(); }));
+  Account();
+}
+
+// Node 1 alone has what node 3 lacks, and only on its disk.
+TEST_F(FaultyDisk, ThatStallsUnderTheDataStillSendsItsLog) {
+  Client client = cluster_.Connect(seconds(20));
+  cluster_.Kill(3);
+  Break(1, "data/", 0);
+  ASSERT_NO_FATAL_FAILURE(OverfillMemtables(client));
+  ASSERT_TRUE(client.Put("last", std::string(8 << 20, 'v')).ok());
+  cluster_.Kill(2);
+  cluster_.Start(3);
+  EXPECT_TRUE(Eventually(seconds(60), [&] { return ServedWithout(client, 1); }));
+  EXPECT_TRUE(client.Get("last").ok());
 }
 
 // Applying waits for the data files, and nothing else does: the node votes and follows.

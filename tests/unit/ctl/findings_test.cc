@@ -374,6 +374,14 @@ TEST(Findings, AShardThatCommitsNothing) {
             "its primary, node 2, has waited for 12");
 }
 
+TEST(Findings, ANodeThatIsSlowToApply) {
+  Sample sample;
+  sample.reports[0].status->counters = {{"apply_lag_ms", 2000}};
+  EXPECT_TRUE(sample.Diagnosed().empty()) << "a long flush";
+  sample.reports[0].status->counters = {{"apply_lag_ms", 12'000}};
+  ExpectOne(sample, Severity::kWarning, "node 1 is slow to apply writes", "wait for 12");
+}
+
 TEST(Findings, ManyDamagedCopiesOfANode) {
   Sample sample;
   sample.reports[0].status->counters = {{"copies_damaged_lately", 1}};

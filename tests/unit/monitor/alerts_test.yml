@@ -97,4 +97,4 @@ tests:
           - exp_labels: {instance: a}
             exp_annotations:
               summary: "RocksDB on a flushes nothing any more"
-              runbook: "Its shards' writes will wait. If its disk answers and has room, restart the node."
+              runbook: "It hands its shards over, and its log grows. If its disk answers and has room, restart the node."

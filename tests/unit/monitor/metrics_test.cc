@@ -48,6 +48,7 @@ proto::NodeStatus SomeStatus() {
                            "peer_messages_too_large",
                            "replicas_quarantined",
                            "replicas_quiesced",
+                           "apply_lag_ms",
                            "shards_behind",
                            "copies_damaged_lately",
                            "stores_quarantined",

@@ -150,13 +150,16 @@ class LoneLoop {
 
   /// What the cluster has agreed on.
   FeatureLevel level;
+  storage::DiskRoom own_room = storage::DiskRoom::kEnough;
+  std::shared_ptr<ShardLoop::ApplyCounts> applies = std::make_shared<ShardLoop::ApplyCounts>();
 
  private:
   void MakeShardLoop(ShardLoopOptions options) {
     ShardLoop::Services services;
     services.self = NodeId(1);
     services.loop = &loop_;
-    services.pools = {&loop_, &loop_, &loop_, &loop_};
+    services.pools = {&loop_, &loop_, &loop_, &loop_, &loop_};
+    services.applies = applies;
     services.transport = &transport_;
     services.log = &log_;
     services.on_leads = [](ShardId, std::optional<Term>, const std::vector<NodeId>&) {};
@@ -169,7 +172,9 @@ class LoneLoop {
     services.take_snapshot_slot = [] { return std::make_shared<const char>(); };
     services.take_snapshot_bytes = [](std::size_t) { return Duration(0); };
     services.send_to_all = [this](const proto::PeerMessage&) { ++questions_; };
-    services.room_of = [](NodeId) { return storage::DiskRoom::kEnough; };
+    services.room_of = [this](NodeId node) {
+      return node == NodeId(1) ? own_room : storage::DiskRoom::kEnough;
+    };
     services.feature_level = [this] { return level; };
     services.on_fatal = [](const Status& status) { RF_CHECK(false) << status.message(); };
     shards_ = std::make_unique<ShardLoop>(options, services);

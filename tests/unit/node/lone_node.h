@@ -82,7 +82,8 @@ class LoneNodeTest : public testing::Test {
     NodeServices services;
     services.loops = {&process_->loop};
     services.pool = in_order ? static_cast<env::Executor*>(&process_->loop) : &process_->pool;
-    services.apply_pool = services.chunk_pool = services.shard_pool = services.pool;
+    services.apply_pool = services.log_pool = services.chunk_pool = services.shard_pool =
+        services.pool;
     services.transport = &process_->transport;
     services.log = log_.get();
     services.shards = &shards_;

@@ -185,6 +185,44 @@ TEST_F(QuiescedPrimary, StaysAPrimaryAndSilent) {
   EXPECT_EQ(world_.raft().role(), raft::Role::kPrimary);
 }
 
+// [liveness.stalled-apply]
+TEST_F(QuiescedPrimary, HandsOverWhenAppliesOfOtherShardsStandStill) {
+  world_.applies->posted = 10;
+  for (int i = 0; i < 3; ++i) {
+    ++world_.applies->done;
+    Acks(1s, {2, 3});
+    EXPECT_EQ(world_.Sent(RaftKind::kTimeoutNow), 0);
+  }
+  Acks(500ms, {2, 3});
+  EXPECT_GT(world_.Sent(RaftKind::kTimeoutNow), 0);
+}
+
+TEST_F(QuiescedFollower, TellsWhenAppliesOfOtherShardsStandStillAndGoOn) {
+  Quiesce();
+  world_.Sent(RaftKind::kAppendReply);
+  world_.applies->posted = 1;  // That alone says nothing of the store.
+  for (const bool stands_still : {true, false}) {
+    ++(stands_still ? world_.applies->posted : world_.applies->done);
+    world_.Beat(2, list_, 1s);
+    EXPECT_EQ(world_.raft().applies_slowly(), stands_still);
+    EXPECT_EQ(world_.Sent(RaftKind::kAppendReply), 1);
+  }
+  EXPECT_TRUE(world_.is_quiesced());
+}
+
+TEST_F(QuiescedPrimary, OnAFullDiskWaitsForASuccessorWithoutABacklog) {
+  world_.own_room = storage::DiskRoom::kFull;
+  const auto hands_over = [this](const std::set<std::uint32_t>& with_backlog) {
+    for (int i = 0; i < 20; ++i) {
+      world_.Acknowledge(with_backlog);
+      Acks(50ms, {2, 3});
+    }
+    return world_.Sent(RaftKind::kTimeoutNow) > 0;
+  };
+  EXPECT_FALSE(hands_over({2, 3}));
+  EXPECT_TRUE(hands_over({2}));
+}
+
 TEST_F(QuiescedPrimary, IsLookedAtForAReportOnlyNowAndThenOrWhenSomethingHappens) {
   Reporter reporter(&world_.loop(), {&world_.shards()});
   proto::NodeReport report;

@@ -131,6 +131,7 @@ class LoneReplica final : public Host {
   bool hold_exports = false;
   /// This node acknowledges no heartbeat.
   std::optional<NodeId> unreachable;
+  std::optional<NodeId> shutting_down;
   /// What is known of the nodes' disks; enough where nothing is.
   std::map<NodeId, storage::DiskRoom> rooms;
   /// What was sent that is no Raft message; to node 0: to all.
@@ -162,6 +163,7 @@ class LoneReplica final : public Host {
   [[nodiscard]] MonotonicTime PromisedUntil(NodeId node) const override;
   [[nodiscard]] bool IsDown(NodeId) const override { return false; }
   [[nodiscard]] bool IsUnreachable(NodeId node) const override { return node == unreachable; }
+  [[nodiscard]] bool IsShuttingDown(NodeId node) const override { return node == shutting_down; }
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const override {
     const auto found = rooms.find(node);
     return found == rooms.end() ? storage::DiskRoom::kEnough : found->second;
@@ -179,6 +181,7 @@ class LoneReplica final : public Host {
   void OnFatal(const Status&) override { failed_ = true; }
   [[nodiscard]] FeatureLevel feature_level() const override { return level; }
   std::uint64_t DrawSecret() override { return secrets_.Next(); }
+  [[nodiscard]] Duration store_stalled_for() const override { return Duration(0); }
   [[nodiscard]] storage::DiskRoom OwnRoom() const override { return RoomOf(own_node_); }
   [[nodiscard]] TimeOfDay ReadTimeOfDay(MonotonicTime now) const override {
     const auto ago = std::chrono::duration_cast<std::chrono::microseconds>(now_ - now);

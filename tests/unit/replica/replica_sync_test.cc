@@ -173,6 +173,19 @@ TEST_F(Follower, TellsOfABacklogThatEndsOnTheLoop) {
   EXPECT_EQ(told_after(1025), (std::vector{true, false}));
 }
 
+TEST_F(Follower, TellsOfOneEntryThatWaitsLong) {
+  follower_.Hear(1, Term(1), Append(0, {EntryOf(LogIndex(1), Verify())}, 1));
+  follower_.RunReadyPasses();
+  ASSERT_TRUE(follower_.Sync());
+  follower_.Pass(raft::Options().election_timeout / 2);
+  EXPECT_EQ(BacklogsTold(&follower_), std::vector{false});
+  follower_.Pass(milliseconds(100));
+  EXPECT_EQ(BacklogsTold(&follower_), std::vector{true});
+  follower_.Settle();
+  EXPECT_EQ(Applied(), LogIndex(1));
+  EXPECT_EQ(BacklogsTold(&follower_), std::vector{false});
+}
+
 TEST_F(ReplayingFollower, LetsTheOthersCampaignFirst) {
   EXPECT_FALSE(CampaignsWithin(milliseconds(30)));
   EXPECT_TRUE(CampaignsWithin(milliseconds(20)));

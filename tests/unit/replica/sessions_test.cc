@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "ringfort/disk.pb.h"
 #include "ringfort/limits.h"
+#include "storage/encoding.h"
 
 namespace ringfort::replica {
 namespace {

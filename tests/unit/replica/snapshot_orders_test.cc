@@ -274,5 +274,23 @@ TEST_F(SnapshotOrders, AFailedExportKeepsNothing) {
   EXPECT_EQ(log_begin(), raft().applied());
 }
 
+// [liveness.stalled-apply]
+TEST_F(SnapshotOrders, AnExportThatHoldsAppliesUpIsGivenUpLate) {
+  Write(3);
+  CompactUnderPressure();
+  PassUntilExport();
+  ASSERT_EQ(primary_.exports(), 1U);
+  proto::Request applied_in_pool;
+  applied_in_pool.mutable_verify_shard();
+  primary_.Ask(applied_in_pool);
+  primary_.Settle();
+  const MonotonicTime begun = primary_.Now();
+  while (!raft().transferring_to() && primary_.Now() - begun < 1min) {
+    primary_.Acknowledge(2);
+    primary_.Pass(10ms);
+  }
+  EXPECT_EQ((primary_.Now() - begun) / raft::Options().election_timeout, 20);
+}
+
 }  // namespace
 }  // namespace ringfort::replica

@@ -119,6 +119,16 @@ void AddStuck(const std::string& node, const ReplicaView& replica, const std::st
            "; if it stays, let another lead: ringfortctl transfer " + shard + " NODE"});
 }
 
+void AddApplyLag(const std::string& name, std::chrono::milliseconds lag, Findings* findings) {
+  if (lag < std::chrono::seconds(5)) return;
+  findings->push_back(
+      {Severity::kWarning, name + " is slow to apply writes",
+       "committed ones wait for " + cli::DurationText(lag) +
+           "; other nodes lead those shards where they do better",
+       "after a start, wait; else look at the disk of its data and at --background_mb_per_s; if "
+       "the disk is idle and has room, restart the node"});
+}
+
 /// Of a counter peer_N_refused: N. Empty: it is another counter.
 std::string RefusedPeer(const std::string& counter) {
   constexpr std::string_view kBefore = "peer_";
@@ -232,6 +242,9 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool a
       AddManyDamaged(name, counter.value, report.status->replicas.size(), findings);
     }
     if (counter.name == "certificate_expires_in_s") AddExpiring(name, counter.value, findings);
+    if (counter.name == "apply_lag_ms") {
+      AddApplyLag(name, std::chrono::milliseconds(counter.value), findings);
+    }
     if (counter.value == 0) continue;
     constexpr std::uint64_t kRoundTripMaxUs = 50'000;
     if (const std::string peer = RoundTripPeer(counter.name);
