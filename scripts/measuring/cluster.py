@@ -141,6 +141,10 @@ class Cluster:
     def Bench(self, *words, programs=BIN, **env):
         return json.loads(Output([programs / "ringfort-bench", *words, "--format=json"], env=self.env | env) or "{}")
 
+    def Load(self, kind, *words):
+        """Writes the keys of a load. They go in large batches, which may take long on a busy machine."""
+        self.Bench(kind, "--timeout=60s", *words, "--phase=load")
+
     def BenchWithoutErrors(self, *words, **how):
         """For a figure that would look better if requests failed."""
         ran = self.Bench(*words, **how)

@@ -32,7 +32,7 @@ def Copies(programs, value_bytes):
     """For a put and for a get: of three nodes together, and of the client. They are few and slow, so that nothing is flushed or sent again."""
     keys = f"--value_bytes={value_bytes}", "--keys=4", "--outstanding=8", "--timeout=30s"
     with CountedCluster(programs=programs) as cluster:
-        cluster.Bench("get", *keys, "--phase=load")
+        cluster.Load("get", *keys)
         for kind in "get", "put":
             before = cluster.CopiedBytes()
             ran = cluster.BenchWithoutErrors(kind, *keys, "--phase=run", f"--rate={min(2000, 2 * 10**7 // value_bytes)}", "--seconds=2s", "--warmup=1ms",

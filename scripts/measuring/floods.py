@@ -48,7 +48,7 @@ def Strangers(count, slow_handshakes):
 def Frozen(cluster, who, *load):
     """A client with 30 connections that stands still in the middle of its load: frames half sent, answers not read."""
     words = [who, "--prefix=flood/", "--value_bytes=8000000", "--keys=8", "--outstanding=16"]
-    cluster.Bench("get", *words, "--phase=load", "--timeout=30s")
+    cluster.Load("get", *words)
     with Running([BIN / "ringfort-bench", *load, *words, "--phase=run", "--clients=10", "--seconds=30m"], env=cluster.env) as process:
         time.sleep(WARM_S)
         if process.poll() is not None:
@@ -82,7 +82,7 @@ def Flood(name, programs, rounds, seconds):
     """For each round: the p99 of 600 gets a second, alone and beside the flood. With TLS, each with a name of its own."""
     flags, flood = FLOODS[name]
     with Cluster(programs=programs, secure=True, flags=flags) as cluster:
-        cluster.Bench("get", "--keys=1000", "--phase=load")
+        cluster.Load("get", "--keys=1000")
         gets = ["get", "--keys=1000", "--phase=run", "--rate=600", "--warmup=300ms", f"--seconds={seconds}s", cluster.Client("good")]
         greedy = cluster.Client("greedy")
         for _ in range(rounds):

@@ -36,7 +36,7 @@ class CountedCluster(Cluster):
 
     def TakesKeys(self):
         with contextlib.suppress(subprocess.CalledProcessError):
-            self.Bench("get", "--keys=1000", "--phase=load")
+            self.Load("get", "--keys=1000")
             return True
         return False
 

@@ -25,7 +25,7 @@ def LongLoad(name, programs, seconds, keys=800_000):
     steady = *load, "--phase=run", f"--rate={RATE}", "--burst=12", "--warmup=1ms"
     with Cluster(nodes=1, shards=shards, programs=programs, flags=f"--write_buffer_mb={buffer_mb}") as cluster:
         began = time.monotonic()
-        cluster.Bench(*load, "--phase=load")
+        cluster.Load(*load)
         loaded = keys / (time.monotonic() - began)
         cluster.Bench(*steady, f"--seconds={250 * seconds}ms", "--seed=2")  # Compactions catch up with the load.
         written, cpu = Written(), ProcessorSeconds(cluster.Pids())

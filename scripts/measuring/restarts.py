@@ -36,7 +36,7 @@ def Restarts(name, stores, rounds):
     value_bytes, puts = DATA[name]
     keys = f"--value_bytes={value_bytes}", f"--keys={(1 << 30) // value_bytes}"
     with Cluster() as cluster:
-        cluster.Bench("get", *keys, "--phase=load")
+        cluster.Load("get", *keys)
         Put(cluster, keys, puts)
         for _ in range(rounds):
             for store, programs in reversed(stores.items()):

@@ -10,6 +10,7 @@ import time
 from measuring.cluster import BIN
 from measuring.faulty_disk import FaultyDiskCluster
 
+PORTS = range(7401, 7404)
 LARGE_LOADS = ["put --value_bytes=20000 --keys=3000", "put --value_bytes=1000000 --keys=100 --outstanding=4", "put --value_bytes=5000 --ttl=2s"]
 OTHER_LOADS = ["pattern --name=queue", "pattern --name=carts", "pattern --name=counters", "put --outstanding=1024 --prefix=small/",
                "ycsb --workload=e --keys=3000 --value_bytes=4000 --prefix=scans/", "mixed --keys=5000 --value_bytes=1500 --keep_ttl --prefix=mixed/"]
@@ -59,7 +60,8 @@ def Round(out, seed, seconds=40):
     flags = " ".join(f"--{name}={dice.choice(values)}" for name, values in FLAGS.items())
     loads = [dice.choice(LARGE_LOADS), *dice.sample(OTHER_LOADS, 2), "ledger --clients=2 --final-check"]
     print(f"seed {seed}: {shards} shards, {flags}", *loads, sep="\n  ", flush=True)
-    with FaultyDiskCluster(shards=shards, flags=flags, first_port=7401) as cluster:
+    with FaultyDiskCluster(shards=shards, flags=flags, first_port=PORTS[0]) as cluster:
+        cluster.env["RINGFORT_SEEDS"] = ",".join(f"127.0.0.1:{port}" for port in PORTS)  # Any node may be down when a load connects.
         try:
             print(f"  the longest wait: {Play(cluster, loads, dice, seconds):.1f} s", flush=True)
             return True

@@ -143,7 +143,8 @@ DEFINE_uint32(
     "with little memory or few descriptors");
 DEFINE_uint32(write_buffer_mb, 0,
               "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256. Less "
-              "makes the start after a crash faster, and writes slower");
+              "makes the start after a crash faster, and writes slower. Thousands of busy replicas "
+              "want 1 MiB for every four, and twice that as --log_mb");
 DEFINE_uint32(background_mb_per_s, 256,
               "flushes, compactions, and the reading and writing of snapshots' files, all shards "
               "together, in MiB a second, 8 to 1048576. Flushes come first; too little for what is "

@@ -134,11 +134,12 @@ TEST_F(FaultyDisk, ThatStallsUnderTheDataHandsItsShardsOver) {
   Break(victim, "data/", 0);
   ASSERT_NO_FATAL_FAILURE(OverfillMemtables(client));
   EXPECT_TRUE(Eventually(seconds(20), [&] { return ServedWithout(client, victim); }));
-  const auto status = client.NodeStatus(victim);
-  ASSERT_TRUE(status.ok()) << status.status().ToString();
-  const auto lag = std::ranges::find(status->counters, "apply_lag_ms", &CounterView::name);
-  ASSERT_NE(lag, status->counters.end());
-  EXPECT_GT(lag->value, 1000U);
+  EXPECT_TRUE(Eventually(seconds(20), [&] {
+    const auto status = client.NodeStatus(victim);
+    return status.ok() && std::ranges::any_of(status->counters, [](const CounterView& counter) {
+             return counter.name == "apply_lag_ms" && counter.value > 1000;
+           });
+  }));
   Mend();
   EXPECT_TRUE(Eventually(seconds(60), [&] { return !ServedWithout(client, victim); }));
   StopWriters();

@@ -48,8 +48,10 @@ TEST_F(Growth, FromThreeNodesToFiveAndBack) {
   StartWriters(4, seconds(200));
   Client admin = cluster_.Connect();
   for (const std::uint32_t node : {4U, 5U}) cluster_.StartJoining(node);
-  ASSERT_TRUE(Eventually(seconds(20), [&] { return StateOf(admin, 5) == NodeState::kActive; }))
-      << cluster_.Output(5);
+  for (const std::uint32_t node : {4U, 5U}) {
+    ASSERT_TRUE(Eventually(seconds(20), [&] { return StateOf(admin, node) == NodeState::kActive; }))
+        << cluster_.Output(node);
+  }
   ASSERT_TRUE(Eventually(seconds(90), [&] { return Settled(admin); })) << Describe(admin);
   auto state = admin.ClusterState();
   ASSERT_TRUE(state.ok());

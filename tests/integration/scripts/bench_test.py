@@ -269,7 +269,7 @@ class ScriptTest(unittest.TestCase):
     def test_a_round_of_the_store_soak(self):
         with tempfile.TemporaryDirectory() as folder:
             out = pathlib.Path(folder)
-            self.assertTrue(store_soak.Round(out, seed=3, seconds=4))
+            self.assertTrue(store_soak.Round(out, seed=3, seconds=8))
             with unittest.mock.patch.object(store_soak, "LARGE_LOADS", ["get --phase=run --prefix=absent/"]), contextlib.redirect_stdout(io.StringIO()) as said:
                 self.assertFalse(store_soak.Round(out, seed=3, seconds=1))
             self.assertIn("NotFound", said.getvalue())
