@@ -30,7 +30,8 @@ enum class Code : std::uint8_t {
   kOverloaded = 5,
   /// The disk of the shard's primary is full, or those of so many of its nodes that a majority
   /// cannot take more. Reads still work, and deletes, until it gets worse. The refused try changed
-  /// nothing. Retry: later, when there is room; the client library does not by itself.
+  /// no entry; a change of the cluster may still happen, see Status::effect. Retry: later, when
+  /// there is room; the client library does not by itself.
   kDiskFull = 6,
   /// The node asked is not the shard's primary. The client library handles it; callers do not see
   /// it.

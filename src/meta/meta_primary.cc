@@ -53,7 +53,7 @@ void MetaPrimary::OnLeads(std::optional<Term> term) {
   if (term == term_ || stopped_) return;
   term_ = term;
   since_ = services_.control->Now();
-  loading_ = writing_ = false;
+  loading_ = writing_ = in_doubt_ = false;
   state_.reset();
   steps_ = Steps();
   transfers_.clear();
@@ -85,12 +85,12 @@ void MetaPrimary::Tick() {
   const MonotonicTime now = services_.control->Now();
   since_ = AskedSince(now);
   ticked_at_ = now;
-  if (state_ == nullptr) {
-    Load();
-  } else {
+  // Once there is room, a write that was given up may be committed [node.map-without-room].
+  if (state_ == nullptr || !refused_session_.ok()) Load();
+  if (state_ != nullptr) {
     SendHeartbeats();
     LookAround();
-    if (!writing_ && now >= write_at_) Reconcile();
+    if (!writing_ && !in_doubt_ && now >= write_at_) Reconcile();
   }
   const bool idle = state_ != nullptr && steps_.orders.empty() && !steps_.next &&
                     state_->map.moves.empty() && AllAreHeard() && !SomebodyJoins();
@@ -248,7 +248,8 @@ void MetaPrimary::Load() {
     if (!current) return;
     refused_session_ = response.has_error() ? wire::DecodeStatus(response.error()) : Status::Ok();
     // On full disks the map can still be read, and is: an operator asks for it just then.
-    if (!refused_session_.ok() && refused_session_.code() != Code::kDiskFull) {
+    const bool reads_anyway = refused_session_.code() == Code::kDiskFull && state_ == nullptr;
+    if (!refused_session_.ok() && !reads_anyway) {
       loading_ = false;  // Tried again at the next tick.
       return;
     }
@@ -286,10 +287,12 @@ void MetaPrimary::LoadPage(std::shared_ptr<StateReader> reader, const std::strin
 void MetaPrimary::OnLoaded(Result<std::optional<State>> state) {
   loading_ = false;
   if (!state.ok()) {
+    state_.reset();  // One from before may be older than the fence.
     if (state.status().code() == Code::kUnsupported) services_.on_unknown(state.status());
     if (state.status().code() == Code::kCorruption) services_.log_line(state.status().message());
     return;
   }
+  if (refused_session_.ok()) in_doubt_ = false;
   if (state->has_value()) {
     TakeOver(**std::move(state));
     return;
@@ -319,6 +322,12 @@ void MetaPrimary::TakeOver(State state) {
 
 // Changing.
 
+Status MetaPrimary::CheckWritable() const {
+  if (!refused_session_.ok()) return Status(refused_session_).set_effect(Effect::kNotApplied);
+  // The pages that are still to be read would show the write, and the others would not.
+  return loading_ || in_doubt_ ? NotReady() : Status::Ok();
+}
+
 void MetaPrimary::Make(const std::string& who, State next, std::vector<std::string> events,
                        const std::function<void(Status)>& done) {
   std::erase(events, "");
@@ -328,13 +337,8 @@ void MetaPrimary::Make(const std::string& who, State next, std::vector<std::stri
 
 void MetaPrimary::Write(const State* before, State next, const std::string& who,
                         const std::vector<std::string>& events, std::function<void(Status)> done) {
-  if (!refused_session_.ok()) {
-    write_at_ = services_.control->Now() + kWritePause;
-    Load();  // Perhaps there is room by now.
-    return done(refused_session_);
-  }
-  // The pages that are still to be read would show the write, and the others would not.
-  if (loading_) return done(NotReady());
+  if (!refused_session_.ok()) write_at_ = services_.control->Now() + kWritePause;
+  if (Status status = CheckWritable(); !status.ok()) return done(std::move(status));
   writing_ = true;
   std::vector<EntryChange> event_entries;
   for (const std::string& what : events) {
@@ -390,7 +394,11 @@ void MetaPrimary::OnNotWritten(const Status& status) {
   if (status.code() == Code::kTooLarge) {
     services_.log_line("meta: a change of the map is not made: " + status.message());
   }
-  if (stands && state_ != nullptr) {
+  in_doubt_ = !stands;
+  // [node.map-without-room]: the shard could tell nothing newer until there is room.
+  const bool is_full = status.code() == Code::kDiskFull;
+  if (in_doubt_ && is_full) refused_session_ = status;
+  if ((stands || is_full) && state_ != nullptr) {
     write_at_ = services_.control->Now() + kWritePause;
     TakeNext();
     return;

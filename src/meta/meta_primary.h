@@ -145,6 +145,7 @@ class MetaPrimary {
             const std::function<void(Status)>& done);
   void Write(const State* before, State next, const std::string& who,
              const std::vector<std::string>& events, std::function<void(Status)> done);
+  [[nodiscard]] Status CheckWritable() const;
   void OnNotWritten(const Status& status);
   void Submit(proto::Request request, OnResponse then);
   proto::MetaReply Joined() const;
@@ -169,8 +170,10 @@ class MetaPrimary {
   /// The version of the cluster's entry.
   std::uint64_t fence_ = 0;
   SessionId session_;
-  /// Why there is no session: the disks were full when it was to be opened.
+  /// Why there is no session: the disks were full when it was to be opened, or used.
   Status refused_session_;
+  /// A write of unknown effect may still change the map. Until it is read with a new session.
+  bool in_doubt_ = false;
   Sequence sequence_;
   Reports reports_{ShardId()};
   /// By the two.

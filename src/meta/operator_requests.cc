@@ -101,6 +101,10 @@ void MetaPrimary::TakeNext() {
 void MetaPrimary::Run(Task task) {
   const proto::MetaRequest& request = task.request;
   const Answer& answer = task.answer;
+  // Else to undo the write in doubt would look like no change, and succeed.
+  const bool reads =
+      request.has_get_state() || request.has_get_events() || request.has_get_access();
+  if (in_doubt_ && !reads) return answer(CheckWritable());
   Result<Change> change = Status(Code::kUnsupported,
                                  "an operator's request that is not known here "
                                  "(update the older program)");

@@ -58,6 +58,7 @@ void ShardLoop::HandOverWhenFull(MonotonicTime now) {
   handed_over_at_ = now;
   const auto has_room = [this](NodeId node) { return RoomOf(node) == storage::DiskRoom::kEnough; };
   ForEach([&](replica::Replica& replica) {
+    if (replica.MajorityRoom() == storage::DiskRoom::kExhausted) return;  // Nobody could do better.
     // Reads and deletes are served here, and would wait there.
     if (!replica.SuccessorHasBacklog(has_room)) replica.HandOver(has_room, now);
   });

@@ -47,7 +47,12 @@ void Raft::ContinueTransfer(MonotonicTime now) {
     leading_.new_term_from = now + kTimeoutsBeforeNewTerm * options_.election_timeout;
     return;
   }
-  if (progress->match < log_.last_index()) return;
+  const auto has_all = [this](ReplicaId id) {
+    const Progress* other = FindProgress(id);
+    return id == self_ || (other != nullptr && other->match >= log_.last_index());
+  };
+  // [lease.transfer-majority]
+  if (!has_all(transfer.target) || !QuorumHolds(members(), has_all)) return;
   if (transfer.sent_at != kNever && now - transfer.sent_at < options_.retry_after) return;
   // The election has its own time: a write before its votes would leave the shard without anybody.
   if (transfer.sent_at == kNever) transfer.until = now + options_.election_timeout;

@@ -146,12 +146,7 @@ void Replica::Tick(MonotonicTime now) {
     requests_expired_at_ = now;
     ExpireRequests(now);
   }
-  // A tick may end the role, or commit what nobody needs to be told of.
-  if (raft_.role() == raft::Role::kPrimary) {
-    commit_watch_.Look(raft_.commit(), raft_.log().last_index(), now);
-  } else {
-    commit_watch_.Forget();
-  }
+  WatchCommit(now);  // A tick may end the role, or commit what nobody needs to be told of.
   TickApply(now);
   // They waited for a transfer that may be over, or for an answer that may never come.
   if (writes_.has_unproposed() || reads_.Has(ReadQueue::Wait::kTime) ||

@@ -160,6 +160,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Hands the role over to whoever keeps up best, of the nodes that may lead. True: it is under
   /// way, or there is no role to hand over.
   bool HandOver(const std::function<bool(NodeId)>& may_lead, MonotonicTime now);
+  /// Of a primary: the best room that a majority of voters has [node.disk-reserve].
+  [[nodiscard]] storage::DiskRoom MajorityRoom() const;
   /// Whether HandOver would choose one that has much left to apply [log.successor-applied].
   [[nodiscard]] bool SuccessorHasBacklog(const std::function<bool(NodeId)>& may_lead) const;
   /// The role was handed over, and nobody who leads is followed yet.
@@ -357,6 +359,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void NoteFollowers(MonotonicTime now);
   /// What the disks allow that an entry needs: the own, and those of the best majority.
   [[nodiscard]] storage::DiskRoom Room() const;
+  void WatchCommit(MonotonicTime now);
   /// Why a write cannot be proposed now; none: it can.
   [[nodiscard]] std::optional<proto::Response> Refusal(const Request& request,
                                                        storage::DiskRoom room,

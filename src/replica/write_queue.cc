@@ -119,11 +119,21 @@ std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, std::size_t 
   return write;
 }
 
+void WriteQueue::GiveUp(PendingWrite* write, proto::Response why, MonotonicTime now) {
+  NoteEnd(write, now);
+  std::exchange(write->reply, nullptr)(std::move(why));
+}
+
+void WriteQueue::GiveUpMakingRoom(const proto::Response& why, MonotonicTime now) {
+  for (PendingWrite& write : proposed_) {
+    if (write.reply && write.makes_room) GiveUp(&write, why, now);
+  }
+}
+
 void WriteQueue::Expire(MonotonicTime now) {
   for (PendingWrite& write : proposed_) {
     if (!write.reply || now < write.deadline) continue;
-    NoteEnd(&write, now);
-    std::exchange(write.reply, nullptr)(TooLateResponse(Effect::kUnknown));
+    GiveUp(&write, TooLateResponse(Effect::kUnknown), now);
   }
   // They wait for a transfer, or for a replay.
   const auto is_late = [now](const Request& write) { return now >= write.deadline; };

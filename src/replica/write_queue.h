@@ -23,6 +23,8 @@ struct PendingWrite {
   MonotonicTime deadline = kForever;
   /// What was asked: the answer has another form for each.
   proto::Request::BodyCase kind = proto::Request::BODY_NOT_SET;
+  /// Request::makes_room.
+  bool makes_room = false;
   /// The id that was drawn for the session that it opens; 0: the entry's index.
   SessionId session = {};
   /// Request::reads.
@@ -77,6 +79,8 @@ class WriteQueue {
   /// The first at which Expire answers one; `now` while some are not proposed.
   [[nodiscard]] MonotonicTime NextDeadline(MonotonicTime now) const;
   void FailProposed(const proto::Response& why);
+  /// Answers the proposed writes that make room. Their entries stay, and may still be committed.
+  void GiveUpMakingRoom(const proto::Response& why, MonotonicTime now);
 
   [[nodiscard]] bool has_held() const { return !held_.empty(); }
   [[nodiscard]] bool has_unproposed() const { return !unproposed_.empty(); }
@@ -90,6 +94,7 @@ class WriteQueue {
   /// The proposed writes up to `index` have made that step; the first `*noted` had before.
   void NoteStep(MonotonicTime WriteTimes::*step, std::size_t* noted, LogIndex index,
                 MonotonicTime now);
+  void GiveUp(PendingWrite* write, proto::Response why, MonotonicTime now);
   /// It is about to be answered, or will not be in time.
   void NoteEnd(PendingWrite* write, MonotonicTime now);
 
@@ -100,7 +105,7 @@ class WriteQueue {
   /// Only while the window is full, which it is of writes in the two below.
   Fifo<Request> held_;
   std::vector<Request> unproposed_;
-  /// By index. One that was answered at its deadline stays until its entry is applied.
+  /// By index. One that was given up stays until its entry is applied.
   Fifo<PendingWrite> proposed_;
   /// Of all three.
   std::size_t bytes_ = 0;

@@ -126,12 +126,16 @@ void Replica::Put(const wire::PointRequest& point, const WriteTimes& times, Mono
 }
 
 storage::DiskRoom Replica::Room() const {
+  return std::max(MajorityRoom(), host_->OwnRoom());
+}
+
+storage::DiskRoom Replica::MajorityRoom() const {
   using storage::DiskRoom;
   bool all_have_enough = true;
   raft::ForEachMember(raft_.members(), [&](const raft::Member& member) {
     all_have_enough = all_have_enough && host_->RoomOf(member.node) == DiskRoom::kEnough;
   });
-  if (all_have_enough) return host_->OwnRoom();
+  if (all_have_enough) return DiskRoom::kEnough;
   // The room of who is gone is of no use. Without a majority, room is not what lacks.
   const MonotonicTime lately = host_->Now() - options_.raft.election_timeout;
   const auto is_heard = [&](ReplicaId id) {
@@ -144,10 +148,19 @@ storage::DiskRoom Replica::Room() const {
       return (!hears_majority || is_heard(id)) && host_->RoomOf(NodeOf(id)) <= room;
     });
   };
-  const DiskRoom theirs = majority_has(DiskRoom::kEnough) ? DiskRoom::kEnough
-                          : majority_has(DiskRoom::kFull) ? DiskRoom::kFull
-                                                          : DiskRoom::kExhausted;
-  return std::max(theirs, host_->OwnRoom());
+  if (majority_has(DiskRoom::kEnough)) return DiskRoom::kEnough;
+  return majority_has(DiskRoom::kFull) ? DiskRoom::kFull : DiskRoom::kExhausted;
+}
+
+// [node.map-without-room]
+void Replica::WatchCommit(MonotonicTime now) {
+  if (raft_.role() != raft::Role::kPrimary) return commit_watch_.Forget();
+  const Duration waited = commit_watch_.Look(raft_.commit(), raft_.log().last_index(), now);
+  if (waited <= options_.raft.election_timeout / 2) return;
+  const storage::DiskRoom room = Room();
+  if (room != storage::DiskRoom::kExhausted) return;
+  Status full = DiskFull(host_->OwnRoom() == room, room);
+  writes_.GiveUpMakingRoom(wire::ErrorResponse(full.set_effect(Effect::kUnknown)), now);
 }
 
 void Replica::StampTime(MonotonicTime now, wire::Command* command) {
@@ -230,6 +243,7 @@ void Replica::ProposeWrites(MonotonicTime now) {
     PendingWrite write;
     write.bytes = request.bytes;
     write.reads = request.reads;
+    write.makes_room = request.makes_room;
     write.deadline = request.deadline;
     write.kind = request.body.body_case();
     write.times.arrived = request.arrived;

@@ -72,7 +72,13 @@ env::TimerId SimLoop::RunAt(MonotonicTime when, env::Task task) {
   return timer;
 }
 
+void SimPool::SetStalled(bool stalled) {
+  stalled_ = stalled;
+  for (env::Task& task : std::exchange(held_, {})) Post(std::move(task));
+}
+
 void SimPool::Post(env::Task task) {
+  if (stalled_) return held_.push_back(std::move(task));
   Duration wait = Between(random_, 20us, 1ms);
   if (random_.OneIn(50)) wait = Between(random_, 1ms, 100ms);
   events_->After(wait, process_, "pool", std::move(task));

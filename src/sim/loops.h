@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <set>
+#include <vector>
 
 #include "base/random.h"
 #include "env/loop.h"
@@ -79,11 +80,15 @@ class SimPool final : public env::Executor {
   SimPool(Events* events, const Process* process, Random random)
       : events_(events), process_(process), random_(random) {}
   void Post(env::Task task) override;
+  /// What is posted while it is stalled begins when that ends.
+  void SetStalled(bool stalled);
 
  private:
   Events* const events_;
   const Process* const process_;
   Random random_;
+  bool stalled_ = false;
+  std::vector<env::Task> held_;
 };
 
 /// Uniform in [least, most].

@@ -72,9 +72,10 @@ class MemoryShardData : public storage::ShardData {
  public:
   /// Holds `flushed` already.
   MemoryShardData(ShardId shard, Random random, ShardStoreWhims whims, const OnApply* on_apply,
-                  RawMap flushed)
+                  const std::atomic<bool>* stalled, RawMap flushed)
       : shard_(shard),
         on_apply_(*on_apply),
+        stalled_(*stalled),
         random_(random),
         whims_(whims),
         now_(std::move(flushed)),
@@ -124,7 +125,7 @@ class MemoryShardData : public storage::ShardData {
     const std::lock_guard lock(mutex_);
     const Applied before = applied_;
     RF_CHECK(applied >= before) << "the applied mark would go back to " << applied.index;
-    if (!may_wait && Happens(whims_.overload_one_in)) {
+    if (!may_wait && (stalled_ || Happens(whims_.overload_one_in))) {
       return {Code::kOverloaded, "the simulated disk is behind (try again)"};
     }
     for (const Mutation& mutation : mutations) {
@@ -297,6 +298,7 @@ class MemoryShardData : public storage::ShardData {
 
   const ShardId shard_;
   const OnApply& on_apply_;
+  const std::atomic<bool>& stalled_;
   mutable std::mutex mutex_;
   mutable Random random_;  // Guarded by mutex_, as all below.
   const ShardStoreWhims whims_;
@@ -336,7 +338,7 @@ Status MemoryShardStore::Create(const std::vector<Name>& names) {
   for (const Name& name : names) {
     if (data_.contains(name)) continue;
     data_.emplace(name, std::make_shared<MemoryShardData>(name.shard, random_.Fork(), whims_,
-                                                          &on_apply_, RawMap()));
+                                                          &on_apply_, &stalled_, RawMap()));
   }
   return {};
 }
@@ -426,7 +428,7 @@ Status MemoryShardStore::Adopt(Name name, RawMap map) {
   const std::lock_guard lock(mutex_);
   if (data_.contains(name)) return TakenStatus();
   data_.emplace(name, std::make_shared<MemoryShardData>(name.shard, random_.Fork(), whims_,
-                                                        &on_apply_, std::move(map)));
+                                                        &on_apply_, &stalled_, std::move(map)));
   return {};
 }
 

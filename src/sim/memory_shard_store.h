@@ -2,6 +2,7 @@
 // tests/contract/shard_store runs on both and keeps this one honest.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -55,6 +56,10 @@ class MemoryShardStore : public storage::ShardStore {
   /// entries, none of the data that clients wrote can be read any more.
   void Damage(Name name, std::uint64_t entries_kept);
 
+  /// While it is stalled, each Apply that may not wait answers kOverloaded. Those that may wait are
+  /// for the caller to hold up.
+  void SetStalled(bool stalled) { stalled_ = stalled; }
+
   /// Whether MarkDamaged was called for the map of this name, which exists.
   [[nodiscard]] bool IsMarked(Name name) const;
   /// The disk goes back to where the map of this name, which exists, was empty. Nobody holds it.
@@ -79,6 +84,7 @@ class MemoryShardStore : public storage::ShardStore {
   Random random_{0};  // Guarded by mutex_.
   const ShardStoreWhims whims_{};
   const OnApply on_apply_{};
+  std::atomic<bool> stalled_{false};
   std::map<Name, std::shared_ptr<MemoryShardData>> data_;   // Guarded by mutex_.
   std::map<Name, std::weak_ptr<storage::ShardData>> open_;  // Guarded by mutex_.
   const Loan loan_ = std::make_shared<const char>();

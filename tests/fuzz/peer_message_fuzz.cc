@@ -31,6 +31,7 @@ WorldOptions OptionsOf(const std::uint8_t* data, std::size_t size) {
     options.lies.emplace_back(reinterpret_cast<const char*>(data + at), taken);
     at += taken;
   }
+  options.degrades = false;
   return options;
 }
 

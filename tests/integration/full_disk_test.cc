@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
@@ -379,6 +380,13 @@ TEST_F(FullDisk, OfAMajorityToTheLastByteTheMetaGroupAnswers) {
       return status.ok() && status->disk_room == DiskRoom::kExhausted;
     }));
   }
+  // [node.map-without-room]: also while the nodes learn of each other's disks.
+  EXPECT_TRUE(Eventually(seconds(20), [&] {
+    const auto state = client_->ClusterState({.timeout = seconds(5)});
+    EXPECT_TRUE(state.ok()) << state.status().ToString();
+    return state.ok() &&
+           std::ranges::count(state->nodes, DiskRoom::kExhausted, &NodeSummaryView::disk_room) == 2;
+  }));
   const std::string value(100 << 10, 'v');
   std::atomic<int> left{400};
   for (int i = 0; i < 400; ++i) {

@@ -184,6 +184,7 @@ const std::vector<Faults::Fault>& Faults::All() {
       {"hang_loop", 2, &Faults::HangLoop}, {"betray", 12, &Faults::Betray},
       {"echo", 3, &Faults::Echo},          {"doze", 3, &Faults::Doze},
       {"doubt", 2, &Faults::Doubt},        {"stutter", 0, &Faults::Stutter},
+      {"fill_disk", 2, &Faults::FillDisk}, {"stall_store", 2, &Faults::StallStore},
   };
   return all;
 }
@@ -388,6 +389,25 @@ void Faults::FailDisk() {
   Any().FailDisk();
 }
 
+void Faults::FillDisk() {
+  using storage::DiskRoom;
+  SimulatedNode& node = Any();
+  node.SetRoom(random_.OneIn(3) ? DiskRoom::kFull : DiskRoom::kExhausted);
+  events_->After(Between(random_, 100ms, 3s), nullptr, "room",
+                 [&node] { node.SetRoom(DiskRoom::kEnough); });
+  if (random_.OneIn(2)) return;
+  events_->After(Between(random_, 0ms, 500ms), nullptr, "fill", [this] {
+    if (!healed_) FillDisk();
+  });
+}
+
+void Faults::StallStore() {
+  SimulatedNode& node = Any();
+  node.SetStoreStalled(true);
+  events_->After(Between(random_, 100ms, 4s), nullptr, "store is well",
+                 [&node] { node.SetStoreStalled(false); });
+}
+
 void Faults::SlowDisk() {
   SimulatedNode& node = Any();
   const Duration most = random_.OneIn(3) ? Duration(1500ms) : Duration(100ms);
@@ -481,6 +501,8 @@ void Faults::Heal() {
   network_->MendAll();
   for (const auto& node : *nodes_) {
     node->SetDisk(100us, 2ms);
+    node->SetRoom(storage::DiskRoom::kEnough);
+    node->SetStoreStalled(false);
     node->SetAbsent(false);
     if (node->is_put_back()) node->Wipe();
     if (!node->running()) node->Start();

@@ -73,6 +73,9 @@ class Faults {
   void Lag();
   void SlowDisk();
   void FailDisk();
+  /// Of one node, or of several at about the same time.
+  void FillDisk();
+  void StallStore();
   void HangLoop();
   /// The run that leases must stand [lease.judged-at-read]: a primary and one follower do not hear
   /// each other, the voter between them forgets its promise in a restart, and then the primary

@@ -35,7 +35,10 @@ bool IsNewer(std::string_view bytes) {
 
 SimulatedNode::Running::Running(Events* events, Network* network, const DriftingClock* clock,
                                 NodeId id, Random random)
-    : state{id.value()}, pool(events, &state, random.Fork()), transport(network, id) {
+    : state{id.value()},
+      pool(events, &state, random.Fork()),
+      store_pool(events, &state, random.Fork()),
+      transport(network, id) {
   for (int i = 0; i < kLoops; ++i) {
     loops.push_back(std::make_unique<SimLoop>(events, &state, clock, random.Fork()));
   }
@@ -120,7 +123,7 @@ void SimulatedNode::Start() {
   node::Node* node = process_->node.get();
   network_->Attach({node->self(), &process_->state, node, [node] { return node->has_record(); },
                     LineageOf(identity), node::SeenLives::Stored(identity)});
-  node->SetRoom(storage::DiskRoom::kEnough, kDiskBytes);
+  SetRoom(room_);
   node->Start();
 }
 
@@ -175,8 +178,8 @@ Result<raft::Copy> SimulatedNode::RecoverMeta(bool dry_run) {
 node::NodeServices SimulatedNode::Services() {
   node::NodeServices services;
   for (const auto& loop : process_->loops) services.loops.push_back(loop.get());
-  services.pool = services.apply_pool = services.log_pool = services.chunk_pool =
-      services.shard_pool = &process_->pool;
+  services.pool = services.log_pool = services.chunk_pool = &process_->pool;
+  services.apply_pool = services.shard_pool = &process_->store_pool;
   services.transport = &process_->transport;
   services.log = &log_;
   services.shards = &shards_;
@@ -287,6 +290,19 @@ void SimulatedNode::FailDisk() {
   log_.FailWrites(Status(Code::kInternal, "the simulated disk failed (it will be replaced)"));
 }
 
+void SimulatedNode::SetStoreStalled(bool stalled) {
+  if (!running()) return;
+  if (stalled)
+    events_->trace.Say(events_->now(), id_.value(), [] { return "has a stalled store"; });
+  shards_.SetStalled(stalled);
+  process_->store_pool.SetStalled(stalled);
+}
+
+void SimulatedNode::SetRoom(storage::DiskRoom room) {
+  room_ = room;
+  if (running()) node().SetRoom(room, room == storage::DiskRoom::kEnough ? kDiskBytes : 0);
+}
+
 void SimulatedNode::Wipe() {
   if (running()) Kill(Unsynced::kLost);
   events_->trace.Say(events_->now(), id_.value(), [] { return "loses its data directory"; });
@@ -375,6 +391,7 @@ void SimulatedNode::Kill(Unsynced fate) {
                                                                                        : "torn");
   });
   leaving_ = false;
+  SetStoreStalled(false);
   process_->state.alive = false;
   network_->Detach(id_);
   events_->Forget(&process_->state);

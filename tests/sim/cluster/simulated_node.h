@@ -76,6 +76,10 @@ class SimulatedNode {
   [[nodiscard]] bool has_unknown_damage() const;
   /// The next write to the log fails: the process ends, and is started again some time later.
   void FailDisk();
+  /// While it is stalled nothing is applied, and the log works. A kill ends that.
+  void SetStoreStalled(bool stalled);
+  /// What this process and the next ones find on their disk.
+  void SetRoom(storage::DiskRoom room);
   /// The loop that is not the control loop does not turn for so long.
   void HangLoop(Duration how_long);
   /// Nothing of the process runs for so long. Not while it is frozen already: what was put off
@@ -119,6 +123,8 @@ class SimulatedNode {
     Process state;
     std::vector<std::unique_ptr<SimLoop>> loops;
     SimPool pool;
+    /// For what waits while the store is stalled: applies and exports.
+    SimPool store_pool;
     SimTransport transport;
     std::unique_ptr<node::Node> node;
   };
@@ -153,6 +159,7 @@ class SimulatedNode {
   std::optional<Copy> copy_;
   bool put_back_ = false;
   bool absent_ = false;
+  storage::DiskRoom room_ = storage::DiskRoom::kEnough;
   const Complain complain_;
   Watch* const watch_;
   const DriftingClock clock_;

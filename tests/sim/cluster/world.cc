@@ -187,9 +187,11 @@ Outcome World::Run() {
   const MonotonicTime began = events_.now();
   SafetyPhase();
   if (!events_.stopped()) LivenessPhase();
-  const bool well = !events_.stopped() && outcome_.wrong.empty();
-  if (well && recoveries_->Wanted()) RecoveryPhase();
-  Judge();
+  const auto is_well = [this] { return !events_.stopped() && outcome_.wrong.empty(); };
+  if (is_well() && recoveries_->Wanted()) RecoveryPhase();
+  const std::uint64_t before_degraded = events_.step();
+  if (is_well() && options_.degrades) DegradedPhase();
+  Judge(before_degraded);
   outcome_.trace_hash = events_.trace.hash();
   outcome_.states_compared = watch_.states_compared();
   outcome_.requests_taken = operator_ == nullptr ? 0 : operator_->taken();
@@ -291,7 +293,7 @@ std::vector<Operation> World::CallEveryShard() {
 
 void World::ComplainUnserved(const Operation& operation) {
   Complain("liveness",
-           "not served though all is well: key " + operation.key + ", " +
+           "not served though it could be: key " + operation.key + ", " +
                (operation.ended_at ? std::string(CodeName(operation.code)) : "no answer"));
 }
 
@@ -410,7 +412,7 @@ void World::Say(std::uint32_t who, const proto::ReplicaStatus& replica) {
   });
 }
 
-void World::Judge() {
+void World::Judge(std::uint64_t counted_until) {
   std::vector<Operation> all;
   for (const auto& client : clients_) {
     all.insert(all.end(), client->history().begin(), client->history().end());
@@ -419,6 +421,7 @@ void World::Judge() {
     all.insert(all.end(), caller->history().begin(), caller->history().end());
   }
   for (const Operation& operation : all) {
+    if (operation.invoked_at > counted_until) continue;
     ++(operation.writes() ? outcome_.writes : outcome_.reads);
     outcome_.failed += operation.code != Code::kOk && operation.code != Code::kConditionFailed;
   }

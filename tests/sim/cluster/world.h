@@ -39,6 +39,8 @@ struct WorldOptions {
   std::vector<std::string> lies = {};
   /// Only this fault happens, one of Faults::Names(); empty: all.
   std::string only = {};
+  /// At the end, faults of disks last, and the cluster has to serve in spite of them.
+  bool degrades = true;
   /// Ends the run at the first thing that is wrong.
   bool stop_at_first = false;
   /// Prints a line for whatever may interest a reader.
@@ -96,6 +98,12 @@ class World {
   /// Majorities are lost, and shards begun anew: nothing of before is lost, and then all is as
   /// ever.
   void RecoveryPhase();
+  /// Faults that last, one kind at a time: what is to go on in spite of them must go on.
+  void DegradedPhase();
+  void ProveStalledStore();
+  void ProveExhaustedDisks();
+  /// To each shard and to the cluster map. It waits for no answer.
+  void WriteEverywhere();
   /// All nodes of the cluster run, and every shard has all of its voters and no other replica.
   [[nodiscard]] bool Whole() const;
   [[nodiscard]] bool ReplicasEqual() const;
@@ -103,7 +111,8 @@ class World {
   /// Where all replicas stand, into the trace.
   void SayWhere();
   void Say(std::uint32_t who, const proto::ReplicaStatus& replica);
-  void Judge();
+  /// Calls that began after that step are checked, but not counted.
+  void Judge(std::uint64_t counted_until);
 
   const WorldOptions options_;
   Events events_;

@@ -329,14 +329,58 @@ TEST_F(MetaPrimaryTest, OnFullDisksTheMapIsStillReadAndWrittenOnceThereIsRoom) {
   ASSERT_EQ(replies_.size(), 1U);
   EXPECT_EQ(replies_[0].code(), Code::kDiskFull);
   is_full_ = false;
-  AnswerAll();  // The session was refused once more,
-  Weigh(1, 3);  // and this asks for it again.
+  loop_.Pass(1s);
   AnswerAll();
   Weigh(1, 3);
   AnswerAll();
-  ASSERT_EQ(replies_.size(), 3U);
+  ASSERT_EQ(replies_.size(), 2U);
   EXPECT_TRUE(replies_.back().ok()) << replies_.back().ToString();
   EXPECT_EQ(Stored()->map.FindNode(NodeId(1))->weight, 3U);
+}
+
+TEST_F(MetaPrimaryTest, AFirstMapThatWasNotWrittenIsWrittenAgain) {
+  meta_->OnLeads(Term(5));
+  Answer(Take(0));  // The session. The shard is read, and is empty.
+  takes_ = false;
+  AnswerAll();
+  ASSERT_FALSE(Stored());
+  takes_ = true;
+  loop_.Pass(1s);
+  AnswerAll();
+  EXPECT_TRUE(Stored());
+}
+
+// [node.map-without-room]
+TEST_F(MetaPrimaryTest, AWriteThatIsCommittedOnceThereIsRoomIsSeen) {
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  const auto before = entries_;
+  Weigh(1, 3);
+  const auto committed = std::exchange(entries_, before);
+  Take(0).reply(Error({Code::kDiskFull, "full", Effect::kUnknown}));
+  is_full_ = true;
+  loop_.Pass(1s);
+  AnswerAll();
+  ASSERT_EQ(maps_.back().FindNode(NodeId(1))->weight, 1U);
+  Weigh(1, 1);
+  ASSERT_EQ(replies_.size(), 2U);
+  EXPECT_EQ(replies_[0].effect(), Effect::kUnknown);
+  EXPECT_EQ(replies_[1].code(), Code::kDiskFull) << "it has not undone the first";
+  EXPECT_EQ(replies_[1].effect(), Effect::kNotApplied);
+
+  is_full_ = false;
+  entries_ = committed;
+  loop_.Pass(1s);
+  Answer(Take(0));  // The session. The first page is read, and the second fails.
+  takes_ = false;
+  AnswerAll();
+  takes_ = true;
+  loop_.Pass(1s);
+  AnswerAll();
+  EXPECT_EQ(maps_.back().FindNode(NodeId(1))->weight, 3U);
+  Weigh(1, 1);
+  AnswerAll();
+  EXPECT_EQ(Stored()->map.FindNode(NodeId(1))->weight, 1U);
 }
 
 TEST_F(MetaPrimaryTest, NothingIsWrittenBetweenThePagesOfAMapThatIsReadAgain) {
@@ -347,7 +391,7 @@ TEST_F(MetaPrimaryTest, NothingIsWrittenBetweenThePagesOfAMapThatIsReadAgain) {
   loop_.Pass(1s);
   AnswerAll();
   is_full_ = false;
-  Weigh(1, 3);      // This asks for a session again.
+  loop_.Pass(1s);   // This asks for a session again.
   Answer(Take(0));  // It is there, and the first page is read.
   Weigh(1, 3);
   AnswerAll();

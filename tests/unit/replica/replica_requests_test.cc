@@ -776,6 +776,23 @@ TEST_F(Primary, RefusesPutsWhileItsDiskIsFull) {
   EXPECT_EQ(again->code(), Code::kOk) << "it ends by itself";
 }
 
+// [node.map-without-room]
+TEST_F(Primary, GivesAChangeOfTheMapUpThatNoMajorityHasRoomFor) {
+  const auto put = AskPut("key", "value");
+  const auto change = world_.Ask(OpenRequest(), std::chrono::hours(1), /*makes_room=*/true);
+  world_.rooms[NodeId(3)] = DiskRoom::kExhausted;
+  PassHearing(std::chrono::seconds(1));
+  EXPECT_EQ(change->calls, 0) << "node 2 is only slow";
+  world_.rooms[NodeId(2)] = DiskRoom::kExhausted;
+  PassHearing(std::chrono::seconds(1));
+  EXPECT_EQ(change->code(), Code::kDiskFull);
+  EXPECT_EQ(change->effect(), Effect::kUnknown);
+  EXPECT_EQ(put->calls, 0);
+  Commit();
+  EXPECT_EQ(put->calls, 1);
+  EXPECT_EQ(change->calls, 1);
+}
+
 TEST_F(Primary, RefusesAllWritesWhileItsDiskIsExhausted) {
   world_.rooms[NodeId(1)] = DiskRoom::kExhausted;
   const auto put = AskPut("key", "value");

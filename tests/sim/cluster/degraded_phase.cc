@@ -1,0 +1,79 @@
+// What a cluster still has to serve while a fault of its disks lasts.
+#include <algorithm>
+#include <memory>
+
+#include "tests/sim/cluster/world.h"
+
+namespace ringfort::sim {
+
+using namespace std::chrono_literals;  // NOLINT: durations
+
+void World::DegradedPhase() {
+  // A new primary may find the damage: that would be a second fault.
+  if (std::ranges::any_of(nodes_, &SimulatedNode::has_damaged_data)) return;
+  if (options_.nodes >= 3) ProveStalledStore();
+  for (int i = 0; i < 3; ++i) {
+    ProveExhaustedDisks();
+    events_.RunUntil(events_.now() + Between(random_, 1s, 2s));
+    ProveEveryShard();
+    AwaitEqualReplicas();  // Who still waits for a snapshot would be one more fault.
+  }
+}
+
+// [liveness.stalled-apply]
+void World::ProveStalledStore() {
+  SimulatedNode& node = *nodes_[random_.Below(options_.nodes)];
+  node.SetStoreStalled(true);
+  for (int i = 0; i < 3; ++i) {
+    ProveEveryShard();
+    events_.RunUntil(events_.now() + 1s);
+  }
+  node.SetStoreStalled(false);
+  events_.RunUntil(events_.now() + Between(random_, 0s, 3s));
+}
+
+void World::WriteEverywhere() {
+  SimulatedClient& writer = *clients_.front();
+  for (std::uint32_t shard = 0; shard < options_.shards; ++shard) {
+    writer.Call(Operation::Kind::kPut, writer.RegisterKey(shard, 0));
+  }
+  for (const auto kind : {proto::Rebalance::PAUSE, proto::Rebalance::RESUME}) {
+    proto::MetaRequest change;
+    change.mutable_rebalance()->set_kind(kind);
+    upgrader_->Ask(change, [](const proto::MetaReply& /*reply*/) {});
+  }
+}
+
+// [node.disk-reserve] [node.map-without-room]. A primary hears of another's disk late, and has
+// proposed by then what it cannot commit.
+void World::ProveExhaustedDisks() {
+  constexpr Duration kMapUnreadMax = 3s;
+  const Duration within = random_.OneIn(2) ? 20ms : 2s;
+  int exhausted = 0;
+  for (const auto& node : nodes_) {
+    if (random_.OneIn(3)) continue;
+    ++exhausted;
+    events_.After(Between(random_, 0ms, within), nullptr, "fill",
+                  [&node] { node->SetRoom(storage::DiskRoom::kExhausted); });
+  }
+  const auto map_read_at = std::make_shared<MonotonicTime>(events_.now());
+  Duration map_unread_for{0};
+  proto::MetaRequest read_map;
+  // Not the state: that also waits for the reports of nodes, and one that joins may never start.
+  read_map.mutable_get_access();
+  for (Duration passed{0}; passed < within + 2 * kMapUnreadMax; passed += 100ms) {
+    if (passed <= within) WriteEverywhere();
+    upgrader_->Ask(read_map, [this, map_read_at](const auto&) { *map_read_at = events_.now(); });
+    events_.RunUntil(events_.now() + 100ms);
+    map_unread_for = std::max(map_unread_for, events_.now() - *map_read_at);
+  }
+  if (map_unread_for > kMapUnreadMax) Complain("liveness", "on full disks the map cannot be read");
+  const bool may_refuse = exhausted > (options_.nodes >= 3 ? 1 : 0);
+  for (const Operation& operation : CallEveryShard()) {
+    if (may_refuse && operation.writes() && operation.ended(Code::kDiskFull)) continue;
+    ComplainUnserved(operation);
+  }
+  for (const auto& node : nodes_) node->SetRoom(storage::DiskRoom::kEnough);
+}
+
+}  // namespace ringfort::sim
