@@ -31,6 +31,13 @@ def Put(cluster, keys, puts):
         puts -= cluster.Bench("put", *keys, "--outstanding=1024", "--seconds=1s", f"--seed={random.getrandbits(31)}")["answered"]
 
 
+def Fill(cluster, programs, keys, puts):
+    """These programs take over, and fill log and buffers: they gain nothing by what others have flushed or cut."""
+    cluster.KillAll()
+    Start(cluster, programs, keys)
+    Put(cluster, keys, puts)
+
+
 def Restarts(name, stores, rounds):
     """Yields how the nodes ended, the store, and the figures. All stores use the same data, so they need the same feature level."""
     value_bytes, puts = DATA[name]
@@ -45,14 +52,14 @@ def Restarts(name, stores, rounds):
                 yield "kill -9 at full load", store, Start(cluster, programs, keys)
         if puts:
             for store, programs in reversed(stores.items()):
-                cluster.KillAll()
-                Start(cluster, programs, keys)
+                Fill(cluster, programs, keys, puts)
                 for seconds in [LIGHT_S] + [WINDOW_S] * (rounds - 1):
                     cluster.BenchWithoutErrors("put", *keys, f"--rate={LIGHT_RATE}", f"--seconds={seconds}s",
                                                "--outstanding=20000", "--timeout=30s")
                     cluster.KillAll()
                     yield f"kill -9 at {LIGHT_RATE:,} puts/s", store, Start(cluster, programs, keys)
-        # Only once, by the first store.
-        Put(cluster, keys, puts)
-        cluster.Do("down")
-        yield "a stop at full load", store, Start(cluster, programs, keys)
+        for _ in range(rounds if puts else 1):
+            for store, programs in reversed(stores.items()):
+                Fill(cluster, programs, keys, puts)
+                cluster.Do("down")
+                yield "a stop at full load", store, Start(cluster, programs, keys)

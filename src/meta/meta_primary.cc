@@ -23,7 +23,7 @@ constexpr Duration kRetryFirst = std::chrono::seconds(1);
 constexpr Duration kRetryMost = std::chrono::seconds(60);
 /// Between two looks at what has happened.
 constexpr Duration kLookPause = std::chrono::seconds(1);
-/// Lines that wait to be written, as on a full disk; about.
+/// Lines that wait to be written, as on a full disk.
 constexpr std::size_t kHappenedMax = 100;
 
 /// How many roles are handed over in one round. Writes to their shards wait meanwhile, so it is a
@@ -57,7 +57,7 @@ void MetaPrimary::OnLeads(std::optional<Term> term) {
   state_.reset();
   steps_ = Steps();
   transfers_.clear();
-  write_at_ = kNever;
+  write_at_ = write_events_at_ = kNever;
   load_seen_at_ = kNever;
   chronicle_ = Chronicle();
   happened_.clear();
@@ -149,29 +149,38 @@ void MetaPrimary::Reconcile() {
   const MonotonicTime now = services_.control->Now();
   steps_ = meta::Reconcile(*state_, reports_, misplaced_.shards(), AskedSince(now), now,
                            options_.reconciler);
-  std::vector<std::string> events = std::exchange(happened_, {});
   if (steps_.next) {
-    std::ranges::move(steps_.events, std::back_inserter(events));
-    Make(std::string(kByItself), *std::move(steps_.next), std::move(events), [](const Status&) {});
+    Make(std::string(kByItself), *std::move(steps_.next), std::move(steps_.events),
+         [](const Status&) {});
     return;  // What follows from a map that is not written yet waits for it.
   }
   GiveOrders();
-  if (events.empty()) return EvenOutLoad();
-  // Only events: the map stays as it is.
-  Write(state_.get(), *state_, std::string(kByItself), events, [](const Status&) {});
+  if (happened_.empty() || now < write_events_at_) return EvenOutLoad();
+  // Only events: the map stays as it is. If they are refused, the orders need not wait with them.
+  Write(state_.get(), *state_, std::string(kByItself), {}, [this](const Status& status) {
+    if (!status.ok()) write_events_at_ = std::exchange(write_at_, kNever);
+  });
+}
+
+proto::MetaEvent MetaPrimary::EventOf(std::string_view who, const std::string& what) const {
+  proto::MetaEvent event;
+  event.set_at_unix_ms(UnixMilliseconds(*services_.wall));
+  event.set_who(std::string(who));
+  event.set_what(what);
+  return event;
 }
 
 void MetaPrimary::LookAround() {
   const MonotonicTime now = services_.control->Now();
   if (looked_around_at_ != kNever && now - looked_around_at_ < kLookPause) return;
   looked_around_at_ = now;
-  std::vector<std::string> lines = chronicle_.Look(state_->map, reports_, AskedSince(now), now);
-  // Where there is one list, what operators did stays longer without them.
-  if (state_->map.feature_level < features::kTwoEventLists) {
-    for (const std::string& line : lines) services_.log_line("meta: " + line);
-    return;
+  for (const std::string& line : chronicle_.Look(state_->map, reports_, AskedSince(now), now)) {
+    services_.log_line("meta: " + line);
+    // Where there is one list, what operators did stays longer without them.
+    if (state_->map.feature_level >= features::kTwoEventLists && happened_.size() < kHappenedMax) {
+      happened_.push_back(EventOf(kByItself, line));
+    }
   }
-  if (happened_.size() < kHappenedMax) std::ranges::move(lines, std::back_inserter(happened_));
 }
 
 // A transfer that does not come about holds up writes while it is tried: not again and again.
@@ -340,12 +349,10 @@ void MetaPrimary::Write(const State* before, State next, const std::string& who,
   if (!refused_session_.ok()) write_at_ = services_.control->Now() + kWritePause;
   if (Status status = CheckWritable(); !status.ok()) return done(std::move(status));
   writing_ = true;
+  std::vector<proto::MetaEvent> all_events = happened_;
+  for (const std::string& what : events) all_events.push_back(EventOf(who, what));
   std::vector<EntryChange> event_entries;
-  for (const std::string& what : events) {
-    proto::MetaEvent event;
-    event.set_at_unix_ms(UnixMilliseconds(*services_.wall));
-    event.set_who(who);
-    event.set_what(what);
+  for (proto::MetaEvent& event : all_events) {
     std::ranges::move(AddEvent(std::move(event), &next), std::back_inserter(event_entries));
   }
   std::vector<EntryChange> changes = Difference(before, next);
@@ -367,15 +374,20 @@ void MetaPrimary::Write(const State* before, State next, const std::string& who,
   condition->set_kind(before == nullptr ? proto::Condition::IF_ABSENT
                                         : proto::Condition::IF_VERSION);
   condition->set_version(before == nullptr ? 0 : fence_);
-  Submit(std::move(request), [this, next = std::move(next), events, done = std::move(done)](
+  Submit(std::move(request), [this, next = std::move(next), events,
+                              happened = std::ssize(happened_), done = std::move(done)](
                                  const proto::Response& response, bool current) mutable {
     if (!current) {
       Status lost = NotReady();
       return done(std::move(lost.set_effect(Effect::kUnknown)));
     }
     writing_ = false;
+    const Status status = response.has_error() ? wire::DecodeStatus(response.error()) : Status();
+    // What may have been written is not written twice.
+    if (status.ok() || status.effect() != Effect::kNotApplied) {
+      happened_.erase(happened_.begin(), happened_.begin() + happened);
+    }
     if (response.has_error()) {
-      const Status status = wire::DecodeStatus(response.error());
       OnNotWritten(status);
       return done(status);
     }

@@ -141,6 +141,7 @@ class MetaPrimary {
   void ListEvents(const proto::GetEvents& request, const Answer& answer);
   struct EventReading;
   void ReadEvents(std::shared_ptr<EventReading> reading);
+  [[nodiscard]] proto::MetaEvent EventOf(std::string_view who, const std::string& what) const;
   void Make(const std::string& who, State next, std::vector<std::string> events,
             const std::function<void(Status)>& done);
   void Write(const State* before, State next, const std::string& who,
@@ -180,6 +181,8 @@ class MetaPrimary {
   MisplacedShards misplaced_;
   /// After a write that was refused: when the next round may write again.
   MonotonicTime write_at_ = kNever;
+  /// The same for a write of nothing but events.
+  MonotonicTime write_events_at_ = kNever;
   /// By shard: when its role may be ordered to be handed over again, while that does not come
   /// about.
   struct Retry {
@@ -191,8 +194,8 @@ class MetaPrimary {
   MonotonicTime load_seen_at_ = kNever;
   Chronicle chronicle_;
   MonotonicTime looked_around_at_ = kNever;
-  /// What has happened and is not written yet.
-  std::vector<std::string> happened_;
+  /// What has happened and is not written yet. It goes with the next write.
+  std::vector<proto::MetaEvent> happened_;
   Steps steps_;
   std::deque<Task> tasks_;
   /// Joins whose node is being dialed.

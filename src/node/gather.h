@@ -1,8 +1,10 @@
 // What the loops of a node know, brought together on its control loop.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
+#include <iterator>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -63,6 +65,14 @@ void GatherReplicas(env::Loop* control, const std::vector<ShardLoop*>& loops,
             std::move(done));
       },
       std::move(then));
+}
+
+/// The lists of all loops as one.
+template <typename Item>
+std::vector<Item> Joined(std::vector<std::vector<Item>> found) {
+  std::vector<Item> all;
+  for (std::vector<Item>& items : found) std::ranges::move(items, std::back_inserter(all));
+  return all;
 }
 
 }  // namespace ringfort::node

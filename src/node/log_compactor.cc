@@ -4,6 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "node/log_trim.h"
+
 namespace ringfort::node {
 namespace {
 
@@ -17,6 +19,7 @@ constexpr std::size_t kShareFlushedPerRound = 8;
 constexpr int kRoundsPerFlush = 10;
 // The entries of a shard that is written all the time are read in vain.
 constexpr int kRewritesPerFlush = 3;
+constexpr int kTrimsPerRound = 16;
 constexpr std::uint64_t kLooksPerRoundMax = 64;
 
 }  // namespace
@@ -66,7 +69,7 @@ void LogCompactor::Look() {
 bool LogCompactor::IsRoundDue(std::size_t bytes) {
   const std::pair seen(bytes, count_work_());
   unchanged_looks_ = std::exchange(seen_, seen) == seen ? unchanged_looks_ + 1 : 0;
-  if (bytes <= options_.log_bytes_max / 2) return false;
+  if (bytes <= ShortLogBytes(options_.log_bytes_max)) return false;
   return bytes > options_.log_bytes_max || std::has_single_bit(unchanged_looks_) ||
          unchanged_looks_ % kLooksPerRoundMax == 0;
 }
@@ -119,7 +122,8 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
       }
     });
   }
-  return Status::Ok();
+  int trims = full ? 0 : kTrimsPerRound;
+  return TrimLog(log_, options_.log_bytes_max, [&trims] { return trims-- > 0; });
 }
 
 void LogCompactor::SayWhoHolds(const std::set<ShardId>& holders, const Shards& shards,

@@ -25,8 +25,8 @@ struct LogCompactorOptions {
   /// Between two rounds. A round reads a mark of every shard; so on an idle node whose log is
   /// within its budget, the pause doubles, up to 64 intervals.
   Duration interval = std::chrono::seconds(1);
-  /// Above half of this, logs are cut as far as no member needs them; above all of it, shards are
-  /// flushed, and cut without regard to members that lag: those get a snapshot.
+  /// Above a quarter of this, logs are cut as far as no member needs them; above all of it, shards
+  /// are flushed, and cut without regard to members that lag: those get a snapshot.
   std::size_t log_bytes_max = std::size_t{512} << 20;
 };
 

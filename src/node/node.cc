@@ -84,7 +84,7 @@ void Node::Start() {
   });
 }
 
-void Node::Stop(std::function<void()> done) {
+void Node::Stop(OnStopped done) {
   OnControl([this, done = std::move(done)] {
     stopped_ = true;
     serving_ = false;
@@ -92,22 +92,30 @@ void Node::Stop(std::function<void()> done) {
     map_.Stop();
     replicas_.Stop();
     if (recovery_ != nullptr) recovery_->Stop();
-    EndReplicas(done);
+    // An operator may still need all that an old copy has.
+    EndReplicas(old_copy_ ? [done](const std::vector<LogCut>&) { done({}); } : done);
   });
 }
 
 // Again: nothing is left to end.
-void Node::EndReplicas(std::function<void()> done) {
+void Node::EndReplicas(OnStopped done) {
   log_compactor_.Stop();
   if (liveness_ != nullptr) liveness_->Stop();
   if (meta_ != nullptr) meta_->Stop();
-  Gather<char>(
+  using Cuts = std::vector<LogCut>;
+  Gather<Cuts>(
       services_.loops.front(), replicas_.loops().all(),
       [](ShardLoop& loop) {
         loop.Stop();
-        return '\0';
+        Cuts cuts;
+        loop.ForEach([&cuts](const replica::Replica& replica) {
+          if (auto base = replica.LogCutAt(replica.raft().applied(), /*pressed=*/false)) {
+            cuts.push_back({{replica.shard(), replica.generation()}, *std::move(base)});
+          }
+        });
+        return cuts;
       },
-      [done = std::move(done)](const std::vector<char>&) { done(); });
+      [done = std::move(done)](std::vector<Cuts> found) { done(Joined(std::move(found))); });
 }
 
 void Node::Leave(Duration timeout, std::function<void()> done) {

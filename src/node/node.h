@@ -32,6 +32,7 @@
 #include "node/incoming.h"
 #include "node/liveness.h"
 #include "node/log_compactor.h"
+#include "node/log_trim.h"
 #include "node/map_link.h"
 #include "node/meta_contact.h"
 #include "node/own_disk.h"
@@ -63,8 +64,9 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   /// thread.
   void Start();
   /// Answers what waits with kNotPrimary and starts nothing new. `done` is called on the control
-  /// loop.
-  void Stop(std::function<void()> done);
+  /// loop, with what CutLogAtStop takes.
+  using OnStopped = std::function<void(std::vector<LogCut>)>;
+  void Stop(OnStopped done);
   /// Hands every primary to another node and waits until no shard needs this node for its majority
   /// [shutdown.hand-over], but not longer than `timeout`, and not for nodes that leave too. `done`
   /// is called on the control loop, before anything stops. Once, any thread.
@@ -140,7 +142,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   // old_copy.cc: the replicas are loaded; they run once the peers have seen this start.
   void AwaitIntroductions();
   void RunOnceIntroduced();
-  void EndReplicas(std::function<void()> done);
+  void EndReplicas(OnStopped done);
 
   // messages.cc: what peers say.
   /// Whether what this process says counts: its start is stored here. Otherwise the message is held

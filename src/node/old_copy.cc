@@ -54,7 +54,7 @@ void Node::OnOldCopy(NodeId by, const std::string& why) {
       "from copies, run `ringfortd --data_dir=DIR --accept_old_copies` on each of them, stopped)");
   identity_.edit()->mutable_lineage()->set_refused_by(by.value());
   identity_.Save();
-  EndReplicas([] {});
+  EndReplicas([](const std::vector<LogCut>&) {});
 }
 
 }  // namespace ringfort::node

@@ -169,11 +169,7 @@ void Replicas::Collect(std::function<void(LogCompactor::Shards)> then) {
       [](ShardLoop& loop, const replica::Replica& replica, Shards* shards) {
         shards->push_back({replica.shard(), replica.data(), &loop});
       },
-      [then = std::move(then)](std::vector<Shards> found) {
-        Shards all;
-        for (Shards& shards : found) std::ranges::move(shards, std::back_inserter(all));
-        then(std::move(all));
-      });
+      [then = std::move(then)](std::vector<Shards> found) { then(Joined(std::move(found))); });
 }
 
 // Made by a primary's snapshot.

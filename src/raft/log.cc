@@ -107,11 +107,15 @@ void Log::EvictTo(std::size_t bytes_max, LogIndex through) {
   }
 }
 
-void Log::TruncatePrefix(LogIndex index) {
+LogBase Log::BaseAt(LogIndex index) const {
   const std::optional<Term> term = TermAt(index);
   RF_CHECK(term.has_value()) << "cut at " << index << " outside " << base_.index << ".." << last_;
+  return {index, *term, MembersAt(index)};
+}
+
+void Log::TruncatePrefix(LogIndex index) {
+  LogBase base = BaseAt(index);
   EvictThrough(index);
-  base_.members = Members(MembersAt(index));
   std::erase_if(changes_, [index](const Members& change) { return change.index <= index; });
   while (!terms_.empty()) {
     const LogIndex next = terms_.size() > 1 ? terms_[1].first : last_ + 1;
@@ -119,8 +123,7 @@ void Log::TruncatePrefix(LogIndex index) {
     terms_.erase(terms_.begin());
   }
   if (!terms_.empty() && terms_.front().first <= index) terms_.front().first = index + 1;
-  base_.index = index;
-  base_.term = *term;
+  base_ = std::move(base);
 }
 
 }  // namespace ringfort::raft

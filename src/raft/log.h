@@ -55,6 +55,8 @@ class Log {
   /// remain.
   void EvictTo(std::size_t bytes_max, LogIndex through);
 
+  /// What the base would be at `index`, which is in the log.
+  [[nodiscard]] LogBase BaseAt(LogIndex index) const;
   /// Moves the base to `index`, which is in the log.
   void TruncatePrefix(LogIndex index);
 

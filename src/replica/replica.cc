@@ -215,17 +215,23 @@ void Replica::StepDown(MonotonicTime now) {
   host_->Wake(this);
 }
 
-void Replica::CompactLog(LogIndex flushed, bool pressed) {
+std::optional<raft::LogBase> Replica::LogCutAt(LogIndex flushed, bool pressed) const {
   // What cannot be read of the data may be in the log, here or nowhere.
-  if (is_damaged() && !(pressed && IsRepairStuck())) return;
+  if (is_damaged() && !(pressed && IsRepairStuck())) return std::nullopt;
   LogIndex cut = std::min(flushed, raft_.applied());
   cut = std::min(cut, raft_.kept_for_snapshots(host_->Now()).value_or(cut));
   // From damaged data nobody gets a snapshot.
   if (!pressed || is_damaged()) cut = std::min(cut, raft_.replicated_to_all());
-  if (cut <= raft_.log().base().index) return;
-  raft_.TruncatePrefix(cut);
-  const raft::LogBase& base = raft_.log().base();
-  log_->TruncatePrefix(shard_, base.index, base.term, base.members);
+  // Until the log names new data, a start takes the old ones [log.trim].
+  if (cut <= raft_.log().base().index || replaced_) return std::nullopt;
+  return raft_.log().BaseAt(cut);
+}
+
+void Replica::CompactLog(LogIndex flushed, bool pressed) {
+  const std::optional<raft::LogBase> base = LogCutAt(flushed, pressed);
+  if (!base) return;
+  raft_.TruncatePrefix(base->index);
+  log_->TruncatePrefix(shard_, base->index, base->term, base->members);
 }
 
 void Replica::OnStored(std::uint64_t persist_id, MonotonicTime now, Effects* effects) {

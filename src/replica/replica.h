@@ -144,6 +144,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// it. `pressed`: there is no room for those who lag, they will get a snapshot. Of damaged
   /// data see decision 0012.
   void CompactLog(LogIndex flushed, bool pressed);
+  /// The base that CompactLog would give the log; none where it would stay.
+  [[nodiscard]] std::optional<raft::LogBase> LogCutAt(LogIndex flushed, bool pressed) const;
 
   /// A part of its data cannot be read, `status` (a kCorruption) says why: it is repaired.
   void OnDamaged(const Status& status);
@@ -288,7 +290,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool SendSnapshot(NodeId to, proto::SnapshotMessage message);
   void SendSnapshot(const raft::SnapshotOrder& order);
   void OnSnapshotDone(ReplicaId follower, const Status& status, const raft::LogBase& base);
-  [[nodiscard]] Status CheckRoomOf(ReplicaId follower) const;
+  [[nodiscard]] bool IsExhausted(ReplicaId follower) const;
   void RunSenders();
   std::unique_ptr<SnapshotReceiver> MakeReceiver();
   void OpenImported(const raft::LogBase& base, storage::Generation generation);

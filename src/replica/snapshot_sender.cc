@@ -28,9 +28,7 @@ SnapshotSender::~SnapshotSender() {
 }
 
 void SnapshotSender::Begin() {
-  Result<std::shared_ptr<const void>> slot = services_.take_slot();
-  if (!slot.ok()) return Finish(slot.status());
-  slot_ = *std::move(slot);
+  slot_ = services_.take_slot();
   if (slot_ == nullptr) return;
   CallInPool(
       services_.run_long, alive_,

@@ -41,8 +41,8 @@ class SnapshotSender {
     RunInPool run_in_pool;
     RunInPool run_long;
     /// A turn to be at work, kept until this ends; null: there is none now, it is asked for again
-    /// with the next Turn. The log from here on is needed then. An error ends this.
-    std::function<Result<std::shared_ptr<const void>>()> take_slot;
+    /// with the next Turn. The log from here on is needed then.
+    std::function<std::shared_ptr<const void>()> take_slot;
     /// Asks for a Turn at `when` or soon after. More turns do no harm.
     std::function<void(MonotonicTime when)> wake_at;
     /// To the follower, best effort; false when it was not taken.

@@ -45,19 +45,24 @@ void Replica::OnSnapshot(const env::PeerIdentity& from, proto::SnapshotMessage m
 
 // Sending.
 
-Status Replica::CheckRoomOf(ReplicaId follower) const {
-  if (host_->RoomOf(NodeOf(follower)) != storage::DiskRoom::kExhausted) return {};
-  return {Code::kUnavailable, "the follower's disk is exhausted (it is tried again)"};
+bool Replica::IsExhausted(ReplicaId follower) const {
+  return host_->RoomOf(NodeOf(follower)) == storage::DiskRoom::kExhausted;
 }
 
 void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
   const ReplicaId to = order.follower;
+  // A damaged follower asks again and again, and says itself what it lacks.
+  if (const raft::Progress* progress = ProgressOf(to);
+      progress != nullptr && !progress->damaged && IsExhausted(to)) {
+    host_->Say(*this, "a snapshot for node " + std::to_string(NodeOf(to).value()) +
+                          " is put off: that node's disk is exhausted");
+  }
   SnapshotSender::Services services;
   services.now = [this] { return host_->Now(); };
   services.run_in_pool = RunnerIn(Pool::kChunks);
   services.run_long = RunnerIn(Pool::kWholeShards);
-  services.take_slot = [this, to]() -> Result<std::shared_ptr<const void>> {
-    if (Status room = CheckRoomOf(to); !room.ok()) return room;
+  services.take_slot = [this, to]() -> std::shared_ptr<const void> {
+    if (IsExhausted(to)) return nullptr;
     std::shared_ptr<const void> turn = host_->TakeSnapshotSlot(NodeOf(to));
     // From now on, not from when all files were read: else the log may be cut beyond them.
     if (turn != nullptr) raft_.OnSnapshotStarted(to, raft_.applied());
@@ -80,7 +85,7 @@ void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
       return Status(Code::kUnavailable, "the log was cut beyond the snapshot (another is made)");
     }
     raft_.OnSnapshotStarted(to, applied.index);
-    return raft::LogBase{applied.index, applied.term, raft_.log().MembersAt(applied.index)};
+    return raft_.log().BaseAt(applied.index);
   };
   services.done = [this, to](const Status& status, const raft::LogBase& base) {
     OnSnapshotDone(to, status, base);
@@ -122,10 +127,10 @@ void Replica::RunSenders() {
     if (progress == nullptr || !progress->TakesSnapshot()) {
       senders_.erase(follower);  // It is no member any more, or does without it.
     } else if (const auto sender = senders_.find(follower); sender != senders_.end()) {
-      if (const Status room = CheckRoomOf(follower); room.ok()) {
+      if (!sender->second->has_begun() || !IsExhausted(follower)) {
         sender->second->Turn();
       } else {  // Its install may wait for room without end, and hold the log back as long.
-        OnSnapshotDone(follower, room, {});
+        OnSnapshotDone(follower, {Code::kUnavailable, "the follower's disk is exhausted"}, {});
       }
     }
   }

@@ -99,6 +99,9 @@ class RocksStore : public storage::ShardStore {
   /// WriteFailureHooks::on_closed_while_full instead of waiting, and exports and imports end with
   /// kCancelled. Before anybody waits for those who flush it. Thread-safe.
   void EndWaiting();
+  /// Does now what the destructor would: flushes all maps for which there is room. Whether that
+  /// was all of them, and in time. Once, after EndWaiting, when nobody else uses the store.
+  bool FlushBeforeClose();
 
   /// What RocksDB says of itself in its own words; with `shard`, of that one's data. Thread-safe.
   [[nodiscard]] std::string Describe(std::optional<ShardId> shard) const;
@@ -144,7 +147,6 @@ class RocksStore : public storage::ShardStore {
   /// The caller has waited for room before it took any lock: inside, all who write or list would
   /// wait with it.
   rocksdb::Status ChangeFamilies(const std::function<rocksdb::Status()>& change);
-  void FlushBeforeClose();
   /// Calls `work` without the lock, and keeps the map from being dropped meanwhile. Not for one
   /// that is gone, damaged, or was never opened. One caller.
   void Maintain(Name name, const std::function<void(const Family&)>& work);
@@ -152,6 +154,7 @@ class RocksStore : public storage::ShardStore {
   bool FitBaseLevel(const RocksShard& shard, std::uint64_t flush_bytes);
 
   const Options options_;
+  bool flushed_before_close_ = false;
   const std::shared_ptr<BackgroundErrors> errors_;
   const std::shared_ptr<WorkMeter> work_ = std::make_shared<WorkMeter>();
   const std::shared_ptr<FlushSizes> flush_sizes_ = std::make_shared<FlushSizes>();

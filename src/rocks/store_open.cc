@@ -263,7 +263,7 @@ RocksStore::~RocksStore() {
   for (const auto& [name, family] : families_) {
     RF_CHECK(family.open.expired()) << FamilyName(name) << " is still open";
   }
-  FlushBeforeClose();
+  if (!flushed_before_close_) FlushBeforeClose();
   for (auto& [name, family] : families_) {
     family.shard.reset();
     budgets_.filters->Remove(family.handle);
@@ -273,7 +273,8 @@ RocksStore::~RocksStore() {
   db_->Close().PermitUncheckedError();  // What was to last was flushed and synced before.
 }
 
-void RocksStore::FlushBeforeClose() {
+bool RocksStore::FlushBeforeClose() {
+  flushed_before_close_ = true;
   const auto deadline = std::chrono::steady_clock::now() + options_.flush_on_close_for;
   // The time may not be enough for all: first those whose replay would take longest.
   std::multimap<std::uint64_t, RocksShard*, std::greater<>> shards;
@@ -281,8 +282,9 @@ void RocksStore::FlushBeforeClose() {
     if (family.shard != nullptr)
       shards.emplace(family.shard->unflushed_bytes(), family.shard.get());
   }
+  std::size_t flushed = 0;
   for (const auto& [unflushed_bytes, shard] : shards) {
-    if (!health().ok() || std::chrono::steady_clock::now() >= deadline) return;
+    if (!health().ok() || std::chrono::steady_clock::now() >= deadline) return false;
     std::uint64_t bytes = 0;
     db_->GetIntProperty(shard->family(), rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
     // What is not flushed is replayed from the log.
@@ -291,8 +293,9 @@ void RocksStore::FlushBeforeClose() {
       db_->SetOptions(shard->family(), {{"disable_auto_compactions", "true"}})
           .PermitUncheckedError();
     }
-    shard->FlushUntil(deadline).IgnoreError();
+    if (shard->FlushUntil(deadline).ok()) ++flushed;
   }
+  return flushed == shards.size();
 }
 
 }  // namespace ringfort::rocks

@@ -206,10 +206,11 @@ Server::~Server() {
   }
   more_pages_.reset();  // It may wait for the answer to an order.
   if (listener_ != nullptr) listener_->StopAccepting();
+  std::vector<node::LogCut> cuts;
   if (node_ != nullptr) {
-    std::promise<void> stopped;
-    node_->Stop([&stopped] { stopped.set_value(); });
-    stopped.get_future().wait();
+    std::promise<std::vector<node::LogCut>> stopped;
+    node_->Stop([&stopped](auto found) { stopped.set_value(std::move(found)); });
+    cuts = stopped.get_future().get();
   }
   if (listener_ != nullptr) {
     listener_->Stop(Status(Code::kCancelled, "the node is stopping (another node takes over)"));
@@ -231,8 +232,19 @@ Server::~Server() {
   node_.reset();
   links_.reset();
   listener_.reset();
+  if (!cuts.empty() && shards_->FlushBeforeClose()) CutLog(cuts);
   shards_.reset();
   log_.reset();  // Each flush of the shards, as they close too, has synced it first.
+}
+
+// [log.trim]
+void Server::CutLog(const std::vector<node::LogCut>& cuts) {
+  static constexpr std::chrono::seconds kCutMax{1};
+  const auto end = std::chrono::steady_clock::now() + kCutMax;
+  const Status status =
+      node::CutLogAtStop(cuts, shards_.get(), log_.get(), flags_.log_bytes,
+                         [end] { return std::chrono::steady_clock::now() < end; });
+  if (!status.ok()) StopAtOnce(status);
 }
 
 net::LocalIdentity Server::Identity() const {

@@ -182,6 +182,10 @@ void MemoryLogStore::TruncatePrefix(ShardId shard, LogIndex index, Term term,
 
 Result<std::size_t> MemoryLogStore::Relocate(ShardId shard) {
   chores_.relocations.insert(shard);
+  return EntryBytesOf(shard);
+}
+
+std::size_t MemoryLogStore::EntryBytesOf(ShardId shard) const {
   const auto found = seen_.find(shard);
   std::size_t bytes = 0;
   if (found == seen_.end()) return bytes;
@@ -205,7 +209,9 @@ storage::LogStore::Usage MemoryLogStore::usage() const {
   }
   for (auto held = segment_bytes_.lower_bound(oldest); held != segment_bytes_.end(); ++held) {
     usage.bytes += held->second;
+    if (held->first == oldest) usage.oldest_segment_bytes = held->second;
   }
+  for (const ShardId shard : usage.oldest) usage.holders_bytes += EntryBytesOf(shard);
   return usage;
 }
 

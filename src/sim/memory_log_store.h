@@ -130,6 +130,7 @@ class MemoryLogStore final : public storage::LogStore {
   /// Takes the batch into what this process sees, and onto the disk if it is a synced one.
   void Apply(Batch* batch);
   void SyncWritten();
+  [[nodiscard]] std::size_t EntryBytesOf(ShardId shard) const;
   [[nodiscard]] bool NeedsSync(const Batch& batch) const;
   void ApplyTo(Shards* shards, const Batch& batch);
   void Count(const Batch& batch, const raft::Entry& entry);

@@ -109,6 +109,11 @@ class LogStore {
     std::vector<ShardId> oldest;
     /// What Relocate has really written since the log was opened.
     std::size_t relocated_bytes = 0;
+    /// Where there are `oldest`: the size of that segment, and of all their entries in any.
+    std::size_t oldest_segment_bytes = 0;
+    std::size_t holders_bytes = 0;
+    /// The next segment could not be made ahead of time: a write that needs it may end the log.
+    bool lacks_room = false;
   };
   [[nodiscard]] virtual Usage usage() const = 0;
 

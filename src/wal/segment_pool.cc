@@ -19,6 +19,7 @@ constexpr std::uint64_t kFillChunkBytes = 1 << 20;
 constexpr std::chrono::milliseconds kReaderPoll{5};
 /// How long after a failure a file is made ahead, or retired, again.
 constexpr std::chrono::seconds kFillPause{1};
+constexpr std::chrono::seconds kRetireAtCloseMax{1};
 
 std::uint64_t SpareNumber(std::string_view name) {
   name.remove_prefix(kSparePrefix.size());
@@ -81,6 +82,11 @@ Result<File> SegmentPool::Take(std::uint64_t bytes_min) {
   return taken;
 }
 
+bool SegmentPool::is_exhausted() const {
+  const std::lock_guard lock(mutex_);
+  return spares_.empty() && !fill_failure_.ok();
+}
+
 void SegmentPool::Retire(std::shared_ptr<Segment> segment) {
   const std::lock_guard lock(mutex_);
   retired_.push_back({SegmentName(segment->header.sequence), segment->header.segment_bytes,
@@ -93,16 +99,19 @@ bool SegmentPool::MayFill() const {
   return fill_failure_.ok() || std::chrono::steady_clock::now() >= fill_again_;
 }
 
+bool SegmentPool::MayRetire() const {
+  return !retired_.empty() && retire_failure_.ok() && retired_.front().readers.expired() &&
+         std::chrono::steady_clock::now() >= retire_again_;
+}
+
 void SegmentPool::Run() {
   std::unique_lock lock(mutex_);
   while (!stopping_) {
-    const bool retires = !retired_.empty() && retire_failure_.ok();
-    if (retires && retired_.front().readers.expired() &&
-        std::chrono::steady_clock::now() >= retire_again_) {
+    if (MayRetire()) {
       RetireOne(lock);
     } else if (wanted_bytes_ != 0 || (spares_.empty() && MayFill())) {
       FillOne(lock);
-    } else if (retires) {
+    } else if (!retired_.empty() && retire_failure_.ok()) {
       wake_helper_.wait_for(lock, kReaderPoll);
     } else if (spares_.empty()) {
       wake_helper_.wait_until(lock, fill_again_);
@@ -110,6 +119,9 @@ void SegmentPool::Run() {
       wake_helper_.wait(lock);
     }
   }
+  // The next start would read them.
+  const auto end = std::chrono::steady_clock::now() + kRetireAtCloseMax;
+  while (MayRetire() && std::chrono::steady_clock::now() < end) RetireOne(lock);
 }
 
 void SegmentPool::FillOne(std::unique_lock<std::mutex>& lock) {

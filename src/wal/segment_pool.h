@@ -29,6 +29,7 @@ class SegmentPool {
   /// `spares` are the names of files that an earlier process left ready.
   SegmentPool(std::shared_ptr<Directory> directory, Disk& disk, std::uint64_t segment_bytes,
               std::vector<std::string> spares);
+  /// Goes on retiring files for up to a second.
   ~SegmentPool();
   SegmentPool(const SegmentPool&) = delete;
   SegmentPool& operator=(const SegmentPool&) = delete;
@@ -37,6 +38,9 @@ class SegmentPool {
   /// `segment_bytes` or, where `bytes_min` is more, of that. Waits for one where none is ready. An
   /// error is the last word: it was tried again for this call, or a file could not be retired.
   Result<File> Take(std::uint64_t bytes_min);
+
+  /// No file is ready, and the last try to make one has failed.
+  [[nodiscard]] bool is_exhausted() const;
 
   /// Takes over the file of a segment that the log does not need, once no reader holds it. Files
   /// leave the log in the order of the calls.
@@ -51,6 +55,7 @@ class SegmentPool {
 
   void Run();
   [[nodiscard]] bool MayFill() const;
+  [[nodiscard]] bool MayRetire() const;
   /// Lock held by the caller and released meanwhile.
   void FillOne(std::unique_lock<std::mutex>& lock);
   void RetireOne(std::unique_lock<std::mutex>& lock);
@@ -62,7 +67,7 @@ class SegmentPool {
   Disk& disk_;
   const std::uint64_t segment_bytes_;
 
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::condition_variable wake_helper_;
   std::condition_variable wake_taker_;
   std::deque<File> spares_;

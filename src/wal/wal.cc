@@ -264,11 +264,16 @@ Result<std::vector<raft::Entry>> Wal::Read(ShardId shard, LogIndex first, LogInd
 }
 
 storage::LogStore::Usage Wal::usage() const {
-  const std::lock_guard lock(state_mutex_);
   Usage usage;
+  usage.lacks_room = pool_.is_exhausted();
+  const std::lock_guard lock(state_mutex_);
   usage.relocated_bytes = bytes_relocated_;
   for (const auto& [sequence, segment] : segments_) usage.bytes += segment->header.segment_bytes;
-  if (segments_.size() > 1) usage.oldest = state_.HoldersOf(segments_.begin()->first);
+  if (segments_.size() <= 1) return usage;
+  const SegmentHeader& oldest = segments_.begin()->second->header;
+  usage.oldest = state_.HoldersOf(oldest.sequence);
+  usage.oldest_segment_bytes = oldest.segment_bytes;
+  for (const ShardId shard : usage.oldest) usage.holders_bytes += state_.Find(shard)->entry_bytes();
   return usage;
 }
 

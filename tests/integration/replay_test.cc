@@ -116,5 +116,81 @@ TEST(Replay, IsShortenedThoughNoMoreWritesCome) {
   EXPECT_TRUE(Eventually(seconds(30), [&] { return NewestTable(cluster.data_dir(1)) > before; }));
 }
 
+// [log.trim]. The meta group and the idle shards have entries in the first segment.
+class ShortLog : public testing::Test {
+ protected:
+  static constexpr int kSegmentsWritten = 5;
+  static constexpr int kSegmentsMax = 2;  // A quarter of the budget.
+
+  ShortLog() { cluster_.AddFlags({"--log_mb=32", "--log_segment_mb=4"}); }
+
+  /// Writes 20 MB to one shard, whose counter is at `count`.
+  void Write(std::int64_t count) {
+    Client client = cluster_.Connect(seconds(60));
+    for (int i = 0; i < 200; ++i) {
+      Batch batch("key");
+      batch.Increment("count", 1).Put("value", std::string(100'000, 'x'));
+      ASSERT_EQ(client.Write(batch).value().counters, std::vector{++count});
+    }
+  }
+  /// Followers hear that only with the next entry.
+  void TellThatAllHaveIt() {
+    Client client = cluster_.Connect(seconds(60));
+    ASSERT_TRUE(cluster_.CatchesUp(client, seconds(60)));
+    ASSERT_TRUE(client.Write(Batch("key").Put("value", "")).ok());
+    ASSERT_TRUE(cluster_.CatchesUp(client, seconds(60)));
+  }
+  std::ptrdiff_t SegmentsOf(std::uint32_t node) {
+    return std::ranges::count_if(
+        std::filesystem::directory_iterator(cluster_.data_dir(node) / "log"),
+        [](const auto& file) { return file.path().filename().string().starts_with("segment-"); });
+  }
+  void ExpectNothingLost() {
+    cluster_.StartAll();
+    Write(200);
+    Client client = cluster_.Connect(seconds(60));
+    ExpectEqualReplicas(&cluster_, &client);
+  }
+
+  LocalCluster cluster_{3, 4};
+};
+
+TEST_F(ShortLog, FollowsFlushes) {
+  cluster_.AddFlags({"--write_buffer_mb=8"});
+  cluster_.StartAll();
+  Write(0);
+  TellThatAllHaveIt();
+  for (const std::uint32_t node : {1U, 2U, 3U}) {
+    EXPECT_TRUE(Eventually(seconds(30), [&] { return SegmentsOf(node) <= kSegmentsMax; }));
+  }
+  for (const std::uint32_t node : {1U, 2U, 3U}) cluster_.Kill(node);
+  ExpectNothingLost();
+}
+
+TEST_F(ShortLog, IsLeftByAStop) {
+  cluster_.AddFlags({"--write_buffer_mb=128"});
+  cluster_.StartAll();
+  Write(0);
+  TellThatAllHaveIt();
+  ASSERT_GE(SegmentsOf(1), kSegmentsWritten);
+  EXPECT_EQ(cluster_.Stop(1), 0);
+  EXPECT_LE(SegmentsOf(1), kSegmentsMax);
+  for (const std::uint32_t node : {2U, 3U}) cluster_.Kill(node);
+  ExpectNothingLost();
+}
+
+TEST_F(ShortLog, IsNotLeftByAStopWhereAMemberLacksIt) {
+  cluster_.AddFlags({"--write_buffer_mb=128"});
+  cluster_.StartAll();
+  Client client = cluster_.Connect(seconds(60));
+  ASSERT_TRUE(cluster_.CatchesUp(client, seconds(60)));
+  cluster_.Kill(3);
+  Write(0);
+  cluster_.Kill(2);
+  EXPECT_EQ(cluster_.Stop(1), 0);
+  EXPECT_GE(SegmentsOf(1), kSegmentsWritten);
+  ExpectNothingLost();
+}
+
 }  // namespace
 }  // namespace ringfort::integration

@@ -306,6 +306,9 @@ TEST_P(LogStoreContract, TheShardThatHoldsTheLogBackIsNamedAndCuttingItFreesIt) 
   WriteSegmentsAndTruncateThem();
   const LogStore::Usage held = store().usage();
   EXPECT_THAT(held.oldest, ElementsAre(idle));
+  EXPECT_GT(held.holders_bytes, 0U);
+  EXPECT_LT(held.holders_bytes, held.oldest_segment_bytes);
+  EXPECT_LT(held.oldest_segment_bytes, held.bytes);
   store().TruncatePrefix(idle, LogIndex(1), Term(1), MakeMembers(3));
   ASSERT_TRUE(store().Sync().ok());
   const LogStore::Usage freed = store().usage();

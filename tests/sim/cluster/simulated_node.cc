@@ -272,15 +272,28 @@ void SimulatedNode::Leave() {
   if (!running() || leaving_) return;
   leaving_ = true;
   events_->trace.Say(events_->now(), id_.value(), [] { return "is asked to stop"; });
-  node().Leave(5s, [this, process = process_.get()] {
-    events_->After(0ms, nullptr, "left", [this, process] {
+  const auto end = [this, process = process_.get()](const std::vector<node::LogCut>& cuts) {
+    events_->After(0ms, nullptr, "left", [this, process, cuts] {
       if (process_.get() != process) return;
+      if (!disk_fails_) FlushAndCut(cuts);
       Kill(Unsynced::kKept);
       events_->After(Between(random_, 1ms, 1s), nullptr, "start", [this] {
         if (!running()) Start();
       });
     });
-  });
+  };
+  node().Leave(5s, [this, end] { node().Stop(end); });
+}
+
+void SimulatedNode::FlushAndCut(const std::vector<node::LogCut>& cuts) {
+  SetStoreStalled(false);
+  for (const node::LogCut& cut : cuts) {
+    const auto data = shards_.Open(cut.name);
+    if (data.ok() && !random_.OneIn(4)) (*data)->Flush().IgnoreError();
+  }
+  const Status status = node::CutLogAtStop(
+      cuts, &shards_, &log_, options_.log_compactor.log_bytes_max, [] { return true; });
+  RF_CHECK(status.ok()) << status.ToString();
 }
 
 void SimulatedNode::FailDisk() {

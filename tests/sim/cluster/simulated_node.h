@@ -140,6 +140,8 @@ class SimulatedNode {
   /// An empty directory has drawn its incarnation.
   void DrawIdentity();
   void OnFatal(const Status& status);
+  /// The end of a polite stop, where some flushes are left out [log.trim].
+  void FlushAndCut(const std::vector<node::LogCut>& cuts);
   /// The process is of a release that the cluster has left behind.
   void OnTooOld();
   /// Nothing may be stored here that the process does not understand.

@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "features/features.h"
+#include "meta/events.h"
 #include "ring/placement.h"
 #include "tests/unit/node/fake_outside.h"
 #include "wire/id_codec.h"
@@ -336,6 +338,26 @@ TEST_F(MetaPrimaryTest, OnFullDisksTheMapIsStillReadAndWrittenOnceThereIsRoom) {
   ASSERT_EQ(replies_.size(), 2U);
   EXPECT_TRUE(replies_.back().ok()) << replies_.back().ToString();
   EXPECT_EQ(Stored()->map.FindNode(NodeId(1))->weight, 3U);
+}
+
+// [node.map-without-room]. The run: the disks fill up, a node fails, and no event told of that.
+TEST_F(MetaPrimaryTest, WhatHappensOnFullDisksIsWrittenOnceThereIsRoom) {
+  first_map_.feature_level = features::kTwoEventLists;
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  for (const bool is_full : {true, false}) {
+    is_full_ = is_full;
+    for (int second = 0; second < 15; ++second) {
+      loop_.Pass(1s);
+      AnswerAll();
+    }
+    const auto is_it = [](const auto& entry) {
+      proto::MetaEvent event;
+      return IsEvent(entry.first) && event.ParseFromString(entry.second.first) &&
+             event.what() == "node 2 does not answer";
+    };
+    EXPECT_EQ(std::ranges::count_if(entries_, is_it), is_full ? 0 : 1);
+  }
 }
 
 TEST_F(MetaPrimaryTest, AFirstMapThatWasNotWrittenIsWrittenAgain) {

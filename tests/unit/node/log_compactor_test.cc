@@ -87,18 +87,42 @@ class LogCompactorTest : public testing::Test {
 };
 
 TEST_F(LogCompactorTest, ASmallLogIsLeftAlone) {
-  log_.usage_now = {500, {ShardId(0)}};
+  log_.usage_now = {250, {ShardId(0)}};
   Start(1);
   loop_.Pass(5s);
   EXPECT_EQ(data_[0]->asked, 0);
 }
 
-TEST_F(LogCompactorTest, AHalfFullLogIsCutWithoutFlushing) {
-  log_.usage_now = {501, {ShardId(0)}};
+TEST_F(LogCompactorTest, ALongerLogIsCutWithoutFlushing) {
+  log_.usage_now = {251, {ShardId(0)}};
   Start(1);
   loop_.Pass(2500ms);
   EXPECT_EQ(data_[0]->asked, 3) << "at once, and at each interval";
   EXPECT_THAT(Flushes(), ElementsAre(0));
+}
+
+// [log.trim]. Here the segment stays all the same, as when the entries change meanwhile.
+TEST_F(LogCompactorTest, AFewEntriesInTheOldestSegmentAreWrittenAgainOnceARound) {
+  log_.usage_now = {
+      .bytes = 500, .oldest = {ShardId(0)}, .oldest_segment_bytes = 160, .holders_bytes = 9};
+  Start(1);
+  loop_.Pass(1500ms);
+  EXPECT_THAT(log_.rewritten, SizeIs(2));
+  EXPECT_THAT(Flushes(), ElementsAre(0));
+  log_.usage_now.lacks_room = true;
+  loop_.Pass(5s);
+  EXPECT_THAT(log_.rewritten, SizeIs(2)) << "a write might end the node";
+}
+
+TEST_F(LogCompactorTest, ManyEntriesOrShardsWaitUntilTheLogIsFull) {
+  log_.usage_now = {
+      .bytes = 500, .oldest = {ShardId(0)}, .oldest_segment_bytes = 160, .holders_bytes = 10};
+  Start(129);
+  loop_.Pass(1500ms);
+  log_.usage_now.holders_bytes = 9;
+  for (std::uint32_t i = 1; i < 129; ++i) log_.usage_now.oldest.emplace_back(i);
+  loop_.Pass(5s);
+  EXPECT_THAT(log_.rewritten, SizeIs(0));
 }
 
 // The run: three idle nodes with data in 1,024 shards took three times the processor time of empty

@@ -522,7 +522,7 @@ TEST_F(Replicas, OneThatHasStoppedStillSaysHowItIs) {
   Crash();
   ASSERT_TRUE(shards_.Drop({ShardId(0), storage::Generation(1)}).ok());  // One is damaged, too.
   Start();
-  process_->node->Stop([] {});
+  process_->node->Stop([](const auto&) {});
   process_->loop.RunTasks();
   EXPECT_THAT(OwnStatus().replicas(), SizeIs(kShards));
 }
@@ -530,7 +530,7 @@ TEST_F(Replicas, OneThatHasStoppedStillSaysHowItIs) {
 TEST_F(Replicas, NothingIsMadeOnceTheNodeStops) {
   Start();
   LetAsk();
-  process_->node->Stop([] {});
+  process_->node->Stop([](const auto&) {});
   Fill(kNew);
   HearFrom(2, NoMember(Own()));
   HearFrom(3, NoMember(Own(), /*witness=*/true));

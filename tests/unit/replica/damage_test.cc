@@ -248,6 +248,14 @@ class RepairedFollower : public DamagedFollower {
       Say(message);
     }
   }
+  /// The log has not heard of it.
+  void RepairInMemory(std::uint64_t base) {
+    SendSnapshot(base);
+    while (Core().damaged()) {
+      follower_.RunReadyPasses();
+      ASSERT_TRUE(follower_.RunPool());
+    }
+  }
   static proto::SnapshotMessage Part() {
     proto::SnapshotMessage message;
     message.set_shard(5);
@@ -341,16 +349,29 @@ TEST_F(RepairedFollower, AsksAgainThoughASnapshotWasBegunBeforeItsTurn) {
 TEST_F(RepairedFollower, NamesTheNewDataInOneBatchWithTheEntriesAbove) {
   MeetDamage();
   for (std::uint64_t i = 5; i <= 7; ++i) Write(i, /*commit=*/5);
-  SendSnapshot(4);
-  while (Core().damaged()) {
-    follower_.RunReadyPasses();
-    ASSERT_TRUE(follower_.RunPool());
-  }
+  ASSERT_NO_FATAL_FAILURE(RepairInMemory(4));
   follower_.RunReadyPasses();
   EXPECT_TRUE(follower_.dropped.empty()) << "a crash now leaves the old replica";
   EXPECT_EQ(follower_.log().WrittenGeneration(ShardId(5)), storage::Generation(1));
   follower_.log().ForgetUnsynced(sim::Unsynced::kLost);
   EXPECT_TRUE(follower_.log().HasSynced(ShardId(5), LogIndex(7)));
+}
+
+// [log.trim]. The run: the node stops now. Its next start takes the damaged data, and their log
+// was cut by what the new ones hold.
+TEST_F(RepairedFollower, CutsNothingBeforeTheLogNamesTheNewData) {
+  MeetDamage();
+  for (std::uint64_t i = 5; i <= 7; ++i) Write(i, /*commit=*/5);
+  ASSERT_NO_FATAL_FAILURE(RepairInMemory(4));
+  raft::AppendRequest append;
+  append.previous_index = append.commit = append.replicated_to_all = LogIndex(7);
+  append.previous_term = Term(1);
+  follower_.Hear(1, Term(1), append);
+  follower_.replica().ApplyBatch(follower_.Now());
+  ASSERT_EQ(Core().applied(), LogIndex(7));
+  EXPECT_FALSE(follower_.replica().LogCutAt(LogIndex(7), /*pressed=*/false).has_value());
+  follower_.Settle();
+  EXPECT_TRUE(follower_.replica().LogCutAt(LogIndex(7), /*pressed=*/false).has_value());
 }
 
 // Otherwise the entries between would be lost to a restart.

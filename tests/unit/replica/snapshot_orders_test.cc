@@ -105,8 +105,9 @@ TEST_F(SnapshotOrders, AnExhaustedFollowerCostsNoExport) {
   Pass(20s);
   EXPECT_EQ(primary_.exports(), 0U);
   primary_.rooms[NodeId(3)] = storage::DiskRoom::kFull;
-  PassUntilExport();
+  EXPECT_LE(PassUntilExport(), 200ms) << "to wait was no failure";
   EXPECT_EQ(primary_.exports(), 1U) << "it has room again";
+  EXPECT_THAT(primary_.said, testing::ElementsAre(testing::HasSubstr("node 3 is put off")));
 }
 
 // Run: C has the last chunk, and its install waits for room. It answered all the time, so the

@@ -132,11 +132,6 @@ TEST(SnapshotSender, ExportsNothingBeforeItsTurnNorForWhoHasEnded) {
   EXPECT_EQ(turn.use_count(), 1);
   world.primary_pool.RunAll();
   EXPECT_EQ(world.here.Open(kSource).value()->flushed_applied().value(), storage::Applied());
-
-  world.take_slot = [] { return Status(Code::kUnavailable, "the follower's disk is exhausted"); };
-  world.StartSender();
-  EXPECT_EQ(world.done->message(), "the follower's disk is exhausted");
-  EXPECT_FALSE(world.primary_pool.RunOne());
 }
 
 TEST(SnapshotSender, SaysWhyItsOwnSideFailed) {

@@ -88,7 +88,7 @@ class SnapshotWorld {
   std::deque<proto::SnapshotMessage> to_follower;
   std::deque<proto::SnapshotMessage> to_primary;
   std::unique_ptr<SnapshotRateLimiter> pace = std::make_unique<SnapshotRateLimiter>(0);
-  std::function<Result<std::shared_ptr<const void>>()> take_slot = [] {
+  std::function<std::shared_ptr<const void>()> take_slot = [] {
     return std::shared_ptr<const void>(std::make_shared<const char>());
   };
   /// The follower's.

@@ -184,11 +184,13 @@ TEST_F(WalTest, AFullDiskGetsBackTheSegmentsThatAreCut) {
 TEST_F(WalTest, NothingIsWrittenForASegmentThatDoesNotFit) {
   Open();
   ASSERT_TRUE(Append(1).ok());
+  EXPECT_FALSE(wal_->usage().lacks_room);
   disk_.free_bytes = 1000;
   std::uint64_t last = 1;
   Status status;
   while (status.ok() && last < 100) status = Append(++last);
   EXPECT_THAT(status.message(), HasSubstr("free space on this disk"));
+  EXPECT_TRUE(wal_->usage().lacks_room);
   for (const auto& file : std::filesystem::directory_iterator(dir_)) {
     EXPECT_NE(file.path().filename().string(), kFillingName);
   }
