@@ -29,9 +29,9 @@ class FaultyDiskCluster(Cluster):
             faults.write(struct.pack(layout, value))
 
     @contextlib.contextmanager
-    def StalledStore(self, node):
-        """No sync of the node's RocksDB ends for as long as the block runs. Its log works."""
-        self.SetFault(PART, f"node-{node}/data/".encode())
+    def Stalled(self, node, folder):
+        """No sync in that folder of the node ends for as long as the block runs: "data" is RocksDB's, "log" the log's."""
+        self.SetFault(PART, f"node-{node}/{folder}/".encode())
         self.SetFault(SYNC_FAULT, STALLS)
         try:
             yield

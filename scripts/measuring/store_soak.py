@@ -25,7 +25,7 @@ def Killed(cluster, node):
     cluster.Do("restart", str(node))
 
 
-FAULTS = {"killed": Killed, "stalled": FaultyDiskCluster.StalledStore}
+FAULTS = {"killed": Killed, "stalled": lambda cluster, node: cluster.Stalled(node, "data")}
 
 
 def Play(cluster, loads, dice, seconds):

@@ -128,10 +128,10 @@ void Engine::OnSuccess(Call* call, wire::Answer&& answer) {
 }
 
 void Engine::OnNewMap() {
-  paused_.resize(routing_.map().shards());
+  searches_.resize(routing_.map().shards());
   nodes_.Retain({routing_.nodes().begin(), routing_.nodes().end()});
   for (std::uint32_t shard = 0; shard < routing_.map().shards(); ++shard) {
-    if (!paused_[shard].empty()) WakePaused(ShardId(shard));
+    if (!searches_[shard].paused.empty()) WakePaused(ShardId(shard));
   }
 }
 

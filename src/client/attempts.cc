@@ -81,6 +81,13 @@ std::uint32_t TimeoutsOfABusyNode(const Call& call, const Tuning& tuning) {
   return of_a_primary << std::min(call.unanswered_attempts - kTriesOfASlowRead, 16U);
 }
 
+/// For so long another call's round in vain stands for this one's. Short beside what it has waited
+/// already.
+Duration RoundStandsFor(const Call& call, const Tuning& tuning, MonotonicTime now) {
+  const Duration waited = now - (call.deadline - call.timeout);
+  return std::max(tuning.no_primary.first, waited / 32);
+}
+
 }  // namespace
 
 void Engine::Ask(Call* call) {
@@ -345,8 +352,31 @@ void Engine::PauseAfterRound(Call* call) {
     return Fail(call, why.ok() ? Status(Code::kUnavailable, "no node is left to ask") : why);
   }
   if (routing_.has_map()) RefreshMap();
+  if (call->target != Call::Target::kPrimary) return Pause(call, tuning_.no_primary);
+  const ShardId shard(call->request.shard());
+  // Who was refused says nothing of the other calls.
+  if (call->refusal.ok() && !KnowsPrimary(shard)) searches_[shard.value()].in_vain_at = loop_.Now();
+  PauseForPrimary(call);
+}
+
+void Engine::PauseForPrimary(Call* call) {
   Pause(call, tuning_.no_primary);
-  if (call->target == Call::Target::kPrimary) paused_[call->request.shard()].PushBack(call);
+  call->paused_at = loop_.Now();
+  searches_[call->request.shard()].paused.PushBack(call);
+}
+
+void Engine::OnPauseOver(Call* call) {
+  if (!call->queued.linked()) return Ask(call);  // It did not wait for a primary.
+  call->queued.Leave();
+  const MonotonicTime now = loop_.Now();
+  const MonotonicTime lately = std::max(call->paused_at, now - RoundStandsFor(*call, tuning_, now));
+  if (searches_[call->request.shard()].in_vain_at > lately) return PauseForPrimary(call);
+  Ask(call);
+}
+
+bool Engine::KnowsPrimary(ShardId shard) const {
+  const Node* primary = routing_.Primary(shard);
+  return primary != nullptr && primary->trust == Trust::kGood;
 }
 
 void Engine::Pause(Call* call, const Backoff& backoff, Duration at_least) {
@@ -366,12 +396,12 @@ void Engine::Pause(Call* call, const Backoff& backoff, Duration at_least) {
 
 void Engine::FoundPrimary(ShardId shard, Node* node) {
   if (routing_.Primary(shard) != node) routing_.SetPrimary(shard, node);
-  if (!paused_[shard.value()].empty()) WakePaused(shard);
+  if (!searches_[shard.value()].paused.empty()) WakePaused(shard);
 }
 
 void Engine::WakePaused(ShardId shard) {
   QueuedCalls woken;
-  woken.Splice(&paused_[shard.value()]);
+  woken.Splice(&searches_[shard.value()].paused);
   while (!woken.empty()) {
     Call* call = woken.front();
     call->queued.Leave();

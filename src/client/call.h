@@ -149,6 +149,8 @@ struct Call {
   const Node* unanswered_by = nullptr;
   MonotonicTime unanswered_since;
   std::uint32_t pauses = 0;
+  /// kPaused, in its shard's list: since when.
+  MonotonicTime paused_at;
   /// Why the last try failed; ok while none has.
   Status last_error;
   /// Why a node that runs does not serve this client, and which; ok when the call has met none, or

@@ -111,13 +111,11 @@ void Engine::OnAlarm(Call* call) {
     return loop_.Now() >= call->hedge_at ? Hedge(call) : OnAttemptTimeout(call);
   }
   RF_CHECK(call->stage == Call::Stage::kPaused);
-  call->queued.Leave();
-  Ask(call);
+  OnPauseOver(call);
 }
 
 std::string Engine::WhyNoPrimary(ShardId shard) const {
-  const Node* primary = routing_.Primary(shard);
-  if (primary != nullptr && primary->trust == Trust::kGood) return {};
+  if (KnowsPrimary(shard)) return {};
   const std::vector<Node*>& replicas = routing_.Replicas(shard);
   std::size_t unresponsive = 0;
   MonotonicTime since = kNever;

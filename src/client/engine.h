@@ -3,9 +3,10 @@
 // A call goes through rounds. In a round each replica of its shard is asked at most once, one after
 // the other, at once: first whom the last NotPrimary named, then who is thought to lead, then the
 // others, distrusted nodes last. A round in vain is followed by a pause with jitter, which ends
-// early when another call finds the shard's primary. What the meta group is asked goes the same way
-// through all nodes of the map. So hints that point at each other in a circle
-// cost a bounded number of requests, and a failover is noticed within a few milliseconds.
+// early when another call finds the shard's primary. If another call has just found none, a further
+// pause takes the place of the next round. What the meta group is asked goes the same way through
+// all nodes of the map. So hints that point at each other in a circle cost a bounded number of
+// requests, and so do many calls that wait for one shard.
 //
 // A try without an answer is given up after a while, and its late answer is dropped: a write is
 // repeated by the same session and sequence, so the second copy gets the first one's outcome
@@ -81,6 +82,12 @@ class Engine : private Sessions::Host {
  private:
   using ActiveCalls = IntrusiveList<Call, &Call::active>;
   using QueuedCalls = IntrusiveList<Call, &Call::queued>;
+  struct PrimarySearch {
+    /// Their pause ends when the primary is found.
+    QueuedCalls paused;
+    /// The end of the last round, of any call, after which no primary was known.
+    MonotonicTime in_vain_at = kNever;
+  };
 
   // engine.cc: a call's life.
   /// Has the call ended once its caller asks for that.
@@ -132,6 +139,9 @@ class Engine : private Sessions::Host {
   void OnAttemptTimeout(Call* call);
   void Pause(Call* call, const Backoff& backoff, Duration at_least = Duration::zero());
   void PauseAfterRound(Call* call);
+  void PauseForPrimary(Call* call);
+  void OnPauseOver(Call* call);
+  [[nodiscard]] bool KnowsPrimary(ShardId shard) const;
   /// The node answered as the shard's primary: calls that wait for one go on.
   void FoundPrimary(ShardId shard, Node* node);
   void WakePaused(ShardId shard);
@@ -181,8 +191,8 @@ class Engine : private Sessions::Host {
   const std::shared_ptr<Engine* const> self_ = std::make_shared<Engine* const>(this);
   /// Who is thought to lead the meta group; null unknown.
   Node* meta_primary_ = nullptr;
-  /// By shard: calls whose pause ends when the primary is found.
-  std::deque<QueuedCalls> paused_;
+  /// By shard.
+  std::deque<PrimarySearch> searches_;
   /// By Node::number: the calls that wait until the node's window has room.
   std::deque<PerFlow<QueuedCalls>> waiting_;
   /// How many calls have begun to wait there.

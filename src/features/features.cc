@@ -9,7 +9,7 @@ namespace {
 
 // By level.
 constexpr std::string_view kReleases[] = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0",
-                                          "0.6.0", "0.7.0", "0.8.0", "0.9.0"};
+                                          "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"};
 static_assert(std::size(kReleases) == kNewest.value() + 1);
 
 constexpr std::string_view kLeftAsItIs = "; its data stay as they are)";

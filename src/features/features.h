@@ -16,7 +16,7 @@
 namespace ringfort::features {
 
 /// The newest level that this program knows; it knows all below.
-inline constexpr FeatureLevel kNewest{8};
+inline constexpr FeatureLevel kNewest{9};
 
 /// What came with a level. Each names the first level that allows it.
 /// The log: segments of format 3, in which member lists may be of format 1.
@@ -56,6 +56,8 @@ inline constexpr FeatureLevel kBoundedOutcomes{6};
 inline constexpr FeatureLevel kLogSegments4{7};
 /// Commands of a fixed layout (wire/envelope.h).
 inline constexpr FeatureLevel kEnvelopes{8};
+/// New sessions have time for their first write (replica::kSessionGraceUs).
+inline constexpr FeatureLevel kSessionGrace{9};
 
 /// The first release that knows the level, "0.2.0"; for one above kNewest, a description of it.
 std::string ReleaseOf(FeatureLevel level);

@@ -237,7 +237,10 @@ void Channel::TakeGoodbye(const wire::Frame& frame) {
     why = wire::DecodeStatus(goodbye.error());
   }
   // A node that is shutting down cancels its work; to us that is one node that cannot be had.
-  const Code code = why.code() == Code::kCancelled ? Code::kUnavailable : why.code();
+  // And a connection outlives the certificate that it has shown: only a new one can be refused.
+  const bool is_passing = why.code() == Code::kCancelled ||
+                          (why.code() == Code::kUnauthenticated && state_ == State::kUp);
+  const Code code = is_passing ? Code::kUnavailable : why.code();
   Status told(code, address_.ToString() + " says: " + why.message());
   BreakOff(told.set_retry_after(why.retry_after()));
 }

@@ -100,6 +100,11 @@ void PeerDial::TakeGoodbye(const wire::Frame& frame) {
     connection_->Close({Code::kUnavailable, "the peer closed the link: " + why.message()});
     return;
   }
+  if (why.code() == Code::kUnauthenticated && remote_) {
+    // A link outlives the certificate that it has shown. A new one shows the renewed one, or is
+    // refused in its turn.
+    return connection_->Close(why);
+  }
   // These two end this node: a certificate of somebody else is not enough for that.
   if (CheckShownNode(*connection_, owner_->Local().cluster_name, target_.node).ok()) {
     if (why.code() == kOldCopy) owner_->OnDialOldCopy(why.message());

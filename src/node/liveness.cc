@@ -390,6 +390,7 @@ void Liveness::TakeList(Peer* peer, const env::PeerIdentity& from,
   auto unlisted = std::make_shared<LedShards>();
   std::set_difference(peer->their_list->begin(), peer->their_list->end(), list->begin(),
                       list->end(), std::back_inserter(*unlisted));
+  peer->listed_by = from.incarnation;
   peer->their_boot = from.boot;
   peer->their_version = heartbeat.list_version();
   peer->their_list = std::move(list);
@@ -403,10 +404,10 @@ void Liveness::OnConnected(const env::PeerIdentity& identity) {
   Peer* peer = Find(identity.node);
   if (peer == nullptr) return;
   if (IsDown(identity)) peer->gone.boot = identity.boot - 1;  // It was not, after all.
-  if (peer->their_incarnation != identity.incarnation) {
+  peer->their_incarnation = identity.incarnation;
+  if (std::exchange(peer->listed_by, identity.incarnation) != identity.incarnation) {
     // Another directory stands in its place: what the one before led, it leads no more.
     const List before = std::exchange(peer->their_list, Nobody());
-    peer->their_incarnation = identity.incarnation;
     peer->their_boot = BootNumber();
     peer->their_version = 0;
     OnLoops([node = identity.node, before](ShardLoop& loop) { loop.OnUnlisted(node, *before); });

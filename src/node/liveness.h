@@ -127,7 +127,10 @@ class Liveness {
     env::PeerIdentity gone;
 
     // What it leads.
+    /// By its newest connection; empty if that came up before this node ran.
     Incarnation their_incarnation;
+    /// Whose list, boot and version these are.
+    Incarnation listed_by;
     BootNumber their_boot;
     std::uint64_t their_version = 0;
     /// What it asks to be promised, which tells how long it waits for a heartbeat.

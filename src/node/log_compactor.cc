@@ -45,7 +45,7 @@ void LogCompactor::Look() {
   if (stopped_) return;
   const storage::LogStore::Usage usage = log_->usage();
   const std::size_t bytes = usage.bytes;
-  if (bytes <= options_.log_bytes_max) relocated_before_ = usage.relocated_bytes;
+  RenewRewrites(usage);
   const Duration pause =
       bytes > options_.log_bytes_max ? options_.interval / kRoundsPerFlush : options_.interval;
   auto again = [this, pause] { control_->RunAt(control_->Now() + pause, [this] { Look(); }); };
@@ -63,6 +63,17 @@ void LogCompactor::Look() {
       });
     });
   });
+}
+
+void LogCompactor::RenewRewrites(const storage::LogStore::Usage& usage) {
+  least_bytes_ = std::min(least_bytes_, usage.bytes);
+  // Rewrites must not pay for more of them. The log grows in whole segments.
+  const std::size_t by_rewrites =
+      usage.relocated_bytes - relocated_before_ + usage.oldest_segment_bytes;
+  const bool has_grown = usage.bytes - least_bytes_ > options_.log_bytes_max + by_rewrites;
+  if (usage.bytes > options_.log_bytes_max && !has_grown) return;
+  relocated_before_ = usage.relocated_bytes;
+  least_bytes_ = usage.bytes;
 }
 
 // Rounds never end: more can be cut after a late flush, or when a snapshot is waited for no longer.
@@ -85,12 +96,13 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   if (full) holders.insert(usage.oldest.begin(), usage.oldest.end());
   SayWhoHolds(holders, shards, usage.bytes);
   if (Status status = WriteAgainWithoutReplica(holders, shards); !status.ok()) return status;
+  const std::set<ShardId> cut_regardless = CutRegardless(holders, shards);
   const std::size_t flushes_max = std::max(kFlushesPerRound, shards.size() / kShareFlushedPerRound);
   std::size_t flushes = 0;
   std::map<ShardId, int> before = std::exchange(pressed_, {});
   for (const Kept& kept : shards) {
-    const bool pressed = holders.contains(kept.shard);
-    if (pressed) {
+    const bool pressed = cut_regardless.contains(kept.shard);
+    if (holders.contains(kept.shard)) {
       int& rounds = pressed_[kept.shard] = before[kept.shard];
       if (rounds % kRoundsPerFlush != 0) {
         const bool tries = rounds++ % kRoundsPerFlush <= kRewritesPerFlush;
@@ -124,6 +136,21 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   }
   int trims = full ? 0 : kTrimsPerRound;
   return TrimLog(log_, options_.log_bytes_max, [&trims] { return trims-- > 0; });
+}
+
+// Several segments may be written in the time of one round. But behind one that is stuck a cut
+// frees nothing, and may cost a snapshot.
+std::set<ShardId> LogCompactor::CutRegardless(std::set<ShardId> holders,
+                                              const Shards& shards) const {
+  const auto may_let_go = [&](const Kept& kept) {
+    const auto rounds = pressed_.find(kept.shard);
+    return holders.contains(kept.shard) &&
+           (rounds == pressed_.end() || rounds->second <= kRewritesPerFlush);
+  };
+  if (holders.empty() || std::ranges::count_if(shards, may_let_go) < std::ssize(holders))
+    return holders;
+  for (const ShardId shard : log_->HoldersBeyond(options_.log_bytes_max)) holders.insert(shard);
+  return holders;
 }
 
 void LogCompactor::SayWhoHolds(const std::set<ShardId>& holders, const Shards& shards,

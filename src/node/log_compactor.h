@@ -60,10 +60,15 @@ class LogCompactor {
 
  private:
   void Look();
+  /// Where the log is within its budget, or new entries have made it longer by a whole one.
+  void RenewRewrites(const storage::LogStore::Usage& usage);
   /// Of a look at a log of that size: whether it begins a round.
   bool IsRoundDue(std::size_t bytes);
   /// On the pool.
   Status FlushAndCompact(const Shards& shards);
+  /// The shards that are cut whoever lags; `holders` keep the oldest segment of a full log.
+  [[nodiscard]] std::set<ShardId> CutRegardless(std::set<ShardId> holders,
+                                                const Shards& shards) const;
   /// Each time that the log has doubled beyond its budget.
   void SayWhoHolds(const std::set<ShardId>& holders, const Shards& shards, std::size_t log_bytes);
   /// No replica cuts the log of a copy that is void.
@@ -88,8 +93,9 @@ class LogCompactor {
   /// For how many rounds each shard was flushed or written again while it held the oldest segment
   /// of a full log.
   std::map<ShardId, int> pressed_;
-  /// Usage::relocated_bytes when the log was last within its budget.
+  /// Usage::relocated_bytes when rewrites were last renewed, and the log's least size since.
   std::size_t relocated_before_ = 0;
+  std::size_t least_bytes_ = 0;
   /// What was written again since then, with what this round has asked for.
   std::size_t rewritten_bytes_ = 0;
   /// The size of the log when it was last said who keeps it so large.

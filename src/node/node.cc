@@ -54,7 +54,9 @@ Node::Node(NodeOptions options, ring::ClusterConfig config, proto::Identity iden
                 identity_.Save([done = std::move(done)] { done(Status::Ok()); });
               },
               [this](const proto::BootstrapRecord& record) { Begin(record); }, services_.log_line,
-              [this](NodeId from, const std::string& what) { refusals_.Note(from, what); }}) {}
+              [this](NodeId from, const std::string& what) { refusals_.Note(from, what); }}) {
+  options_.replica.raft.node_windows = &windows_;
+}
 
 Node::~Node() = default;
 

@@ -183,6 +183,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
 
   /// Begin sets the longest promise to the cluster's; nothing else changes.
   NodeOptions options_;
+  raft::NodeWindows windows_{options_.node_window};
   const ring::ClusterConfig config_;
   const NodeServices services_;
   const env::PeerIdentity self_;

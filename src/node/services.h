@@ -25,6 +25,8 @@ namespace ringfort::node {
 
 struct NodeOptions {
   replica::ReplicaOptions replica;
+  /// For entries on their way to each other node.
+  raft::NodeWindows::Limits node_window;
   LivenessOptions liveness;
   ShardLoopOptions shard_loop;
   LogCompactorOptions log_compactor;

@@ -217,18 +217,20 @@ void Raft::BecomePrimary(MonotonicTime now) {
   leading_.term_start = log_.last_index() + 1;
   ForEachMember(members(), [&](const Member& member) {
     if (member.id == self_) return;
-    Progress progress = FirstProgress(now);
+    Progress progress = FirstProgress(now, member.node);
     // It voted while suspect, so after its start, in this very election: nobody else can have been
     // elected between.
     progress.confirmation.done = campaign_.GrantOf(member.id).suspect;
-    leading_.progress.emplace(member.id, progress);
+    leading_.progress.emplace(member.id, std::move(progress));
   });
   campaign_.votes.clear();
   AppendOwn({Entry{term(), leading_.term_start, EntryKind::kNoop, SharedBytes()}});
 }
 
-Progress Raft::FirstProgress(MonotonicTime now) const {
+Progress Raft::FirstProgress(MonotonicTime now, NodeId node) const {
   Progress progress;
+  if (options_.node_windows != nullptr)
+    progress.inflights = Inflights(options_.node_windows->ShareOf(node));
   progress.next = log_.last_index() + 1;
   progress.heard_at = now;
   return progress;

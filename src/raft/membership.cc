@@ -52,9 +52,9 @@ void Raft::UpdateProgress(MonotonicTime now) {
   std::erase_if(leading_.progress, [this](const auto& one) { return !IsMember(one.first); });
   ForEachMember(members(), [&](const Member& member) {
     if (member.id == self_ || leading_.progress.contains(member.id)) return;
-    Progress progress = FirstProgress(now);
+    Progress progress = FirstProgress(now, member.node);
     progress.BecomeSnapshot(/*makes_it=*/true);
-    leading_.progress.emplace(member.id, progress);
+    leading_.progress.emplace(member.id, std::move(progress));
   });
 }
 

@@ -4,29 +4,44 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "base/fifo.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "raft/node_windows.h"
 
 namespace ringfort::raft {
 
 /// Appends that are on their way to a follower, oldest first. Takes no memory before the first.
 class Inflights {
  public:
+  Inflights() = default;
+  explicit Inflights(NodeWindows::Share share) : share_(std::move(share)) {}
+
   /// `last`: of the append's entries; above that of the append before.
   void Add(LogIndex last, std::size_t bytes) {
     appends_.push_back({last, bytes});
     bytes_ += bytes;
+    share_.Set(bytes_);
   }
   /// Forgets the appends that end at `index` or before.
   void Acknowledge(LogIndex index) {
     while (!empty() && appends_.front().last <= index) bytes_ -= appends_.pop_front().bytes;
+    share_.Set(bytes_);
   }
-  void Clear() { *this = {}; }
+  void Clear() {
+    appends_ = {};
+    bytes_ = 0;
+    share_.Set(0);
+  }
 
   [[nodiscard]] bool empty() const { return appends_.empty(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// For one more append: in the shard's window of that size, and in the node's.
+  [[nodiscard]] bool HasRoom(std::size_t bytes_max) const {
+    return bytes_ < bytes_max && share_.has_room();
+  }
 
  private:
   struct Append {
@@ -35,6 +50,7 @@ class Inflights {
   };
   Fifo<Append> appends_;
   std::size_t bytes_ = 0;
+  NodeWindows::Share share_;
 };
 
 /// The snapshots that a follower is sent.
@@ -190,6 +206,7 @@ struct Progress {
   void Quarantined() {
     state = State::kQuarantined;
     counted = false;
+    inflights.Clear();
   }
   /// What it says of its data. A snapshot that was begun for a damaged copy is not given up.
   void NoteData(bool is_damaged, bool wants) {

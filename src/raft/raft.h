@@ -73,6 +73,9 @@ struct Options {
   /// Entries on their way to one follower, and in one request.
   std::size_t window_bytes_max = 4U << 20;
   std::size_t append_bytes_max = 256U << 10;
+  /// Shared with the node's other shards; it outlives the calls. Null: only the window above
+  /// counts.
+  NodeWindows* node_windows = nullptr;
   /// Entries kept in memory for followers that lag; what everybody has is not kept at all.
   std::size_t cache_bytes_max = 2U << 20;
 };
@@ -311,7 +314,7 @@ class Raft {
   void HeardOfPrimary(MonotonicTime now, ReplicaId primary);
   [[nodiscard]] MonotonicTime QuorumHeardAt(MonotonicTime now) const;
   void CheckQuorum(MonotonicTime now);
-  [[nodiscard]] Progress FirstProgress(MonotonicTime now) const;
+  [[nodiscard]] Progress FirstProgress(MonotonicTime now, NodeId node) const;
 
   // membership.cc
   void AppendMembersEntry(MonotonicTime now, Members next);

@@ -58,7 +58,7 @@ void Raft::ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress
     return;
   }
   while (progress.next <= log_.last_index() &&
-         progress.inflights.bytes() < options_.window_bytes_max) {
+         progress.inflights.HasRoom(options_.window_bytes_max)) {
     const std::span<const Entry> entries =
         log_.Cached(progress.next, log_.last_index(), options_.append_bytes_max);
     if (entries.empty()) {

@@ -24,6 +24,8 @@ class AgeProof {
   }
   /// A question is on its way, or its answer is not applied yet.
   [[nodiscard]] bool is_under_way() const { return awaited_.is_open(); }
+  /// A question that nobody waits for any more has its answer, and that is still not applied.
+  [[nodiscard]] bool is_behind() const { return late_.stated && late_.asked_at > proven_at_; }
   [[nodiscard]] MonotonicTime asked_at() const { return awaited_.asked_at; }
 
   /// Returns the number of a question that leaves now. It takes the place of an earlier one.

@@ -77,7 +77,8 @@ void Replica::FinishBoundedReads(MonotonicTime now) {
   if (age_.is_under_way() && now - age_.asked_at() > kProofMax) {
     age_.GiveUp(options_.raft.election_timeout);
   }
-  if (!reads_.Has(ReadQueue::Wait::kAgeProof) || age_.is_under_way()) return;
+  if (!reads_.Has(ReadQueue::Wait::kAgeProof)) return;
+  if (age_.is_under_way() && !age_.is_behind()) return;
   for (Request& read : reads_.Take(ReadQueue::Wait::kAgeProof)) {
     if (age_.IsWithin(MaxAgeOf(read.body), now)) {
       AnswerNow(std::move(read), now);

@@ -13,6 +13,9 @@ namespace {
 
 // Those who ask without being known here: a few candidates at most.
 constexpr std::size_t kStrangersMax = 16;
+// A primary asks again and again while the log here stalls. Beyond so many answers that wait, a new
+// one takes the place of the last: to the core, that is a lost message.
+constexpr std::size_t kAfterSyncMax = 32;
 
 }  // namespace
 
@@ -390,6 +393,8 @@ void Replica::CarryOut(raft::Ready&& ready, MonotonicTime now, Effects* effects)
     PublishFollows();
     return;
   }
+  if (!stores && after_sync_.size() >= kAfterSyncMax && !after_sync_.back().stores)
+    after_sync_.pop_back();
   after_sync_.push_back({ready.persist_id, stores, last, std::move(ready.messages_after_sync)});
 }
 

@@ -219,6 +219,7 @@ void Sessions::Expire(SessionTime now, Leaves leaves, SessionId newest) {
     std::optional<SessionId> leaving;
     if (leaves == Leaves::kNeverWrote) leaving = FirstOfLargestOwner(SessionId());
     if (leaves == Leaves::kOfLargestOwner) leaving = FirstOfLargestOwner(newest);
+    if (leaves == Leaves::kAfterGrace) leaving = FirstAfterGrace(newest, now);
     Forget(leaving.value_or(longest.second));
   }
 }
@@ -240,15 +241,29 @@ Sessions::LastUse Sessions::LongestUnused() {
   return *by_use_.begin();
 }
 
-std::optional<SessionId> Sessions::FirstOfLargestOwner(SessionId passed_over) {
+std::optional<SessionId> Sessions::FirstOfLargestOwner(SessionId passed_over,
+                                                       bool must_have_written) {
   const std::uint64_t owner = owners_.rbegin()->second;
   while (true) {
-    auto first = by_owner_.lower_bound({Standing{.owner = owner}, SessionId()});
-    if (first->second == passed_over) ++first;
+    auto first = by_owner_.lower_bound({Standing{owner, must_have_written}, SessionId()});
+    if (first != by_owner_.end() && first->second == passed_over) ++first;
     if (first == by_owner_.end() || first->first.owner != owner) return std::nullopt;
     const SessionId id = first->second;
     if (IsUpToDate(id)) return id;
   }
+}
+
+std::optional<SessionId> Sessions::FirstAfterGrace(SessionId newest, SessionTime now) {
+  const auto is_past_grace = [&](SessionId id) {
+    return Find(id)->last_used + kSessionGraceUs < now;
+  };
+  const std::optional<SessionId> first = FirstOfLargestOwner(newest);
+  if (!first || is_past_grace(*first)) return first;
+  // This misses those whose first write is not in their standing yet, and they differ from replica
+  // to replica. But they come after `first`, so none is past its grace.
+  const std::optional<SessionId> written = FirstOfLargestOwner(newest, /*must_have_written=*/true);
+  if (written && is_past_grace(*written)) return written;
+  return LongestUnused().first + kAbandonedAfterUs < now ? std::nullopt : first;
 }
 
 void Sessions::SetStanding(SessionId id, const std::optional<Standing>& standing) {

@@ -37,6 +37,8 @@ inline constexpr std::uint64_t kSessionLifetimeUs = std::uint64_t{24} * 3600 * 1
 inline constexpr std::size_t kOutcomeBytesMax = std::size_t{4} << 20;
 /// A client that lives has its outcomes forgotten before so much session time is over: 15 minutes.
 inline constexpr std::uint64_t kAbandonedAfterUs = std::uint64_t{15} * 60 * 1'000'000;
+/// So much session time a new session has for its first write [session.grace]: 10 seconds.
+inline constexpr std::uint64_t kSessionGraceUs = 10'000'000;
 
 /// A client ends at most so many writes that its shard never hears of, before one that it does: a
 /// higher leap is no client's.
@@ -74,6 +76,8 @@ enum class Leaves : std::uint8_t {
   kNeverWrote,
   /// The same among the sessions of the owner that has the most, and never the new one.
   kOfLargestOwner,
+  /// The same, but one within its kSessionGraceUs stays if an older one can go [session.grace].
+  kAfterGrace,
 };
 
 std::string EncodeSession(const Session& session);
@@ -136,8 +140,11 @@ class Sessions {
   /// False: it was put right, and another may come first now.
   bool IsUpToDate(SessionId id);
   LastUse LongestUnused();
-  /// None when `passed_over` is all that the owner has.
-  std::optional<SessionId> FirstOfLargestOwner(SessionId passed_over);
+  /// None when the owner has no such session but `passed_over`.
+  std::optional<SessionId> FirstOfLargestOwner(SessionId passed_over,
+                                               bool must_have_written = false);
+  /// By Leaves::kAfterGrace. None: the longest unused of all leaves.
+  std::optional<SessionId> FirstAfterGrace(SessionId newest, SessionTime now);
   /// Staged, like everything else.
   void SetStanding(SessionId id, const std::optional<Standing>& standing);
   std::optional<Standing> Place(SessionId id, const std::optional<Standing>& standing);

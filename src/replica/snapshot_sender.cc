@@ -48,7 +48,7 @@ void SnapshotSender::OnExported(Result<std::shared_ptr<Snapshot>> exported) {
   base_ = *std::move(base);
   std::uint64_t end = 0;
   for (const storage::SnapshotFile& file : snapshot_->files()) ends_.push_back(end += file.bytes);
-  heard_at_ = services_.now();
+  heard_at_ = incomplete_at_ = services_.now();
   BeginAttempt();
 }
 
@@ -106,6 +106,13 @@ void SnapshotSender::Turn() {
   const MonotonicTime now = services_.now();
   if (now - heard_at_ >= tuning_.unheard_max) {
     return Finish({Code::kUnavailable, "a follower that is sent a snapshot does not answer"});
+  }
+  if (acked_ < total()) incomplete_at_ = now;
+  const std::chrono::seconds for_its_size(total() / tuning_.install_bytes_per_second_least);
+  if (now - incomplete_at_ >= tuning_.install_max + for_its_size) {
+    return Finish({Code::kUnavailable,
+                   "a follower has all of a snapshot and does not install it (look at the disk of "
+                   "its data)"});
   }
   // Waiting for the pace is no lack of progress; waiting for an answer is.
   const bool waits = asking_ || acked_ < sent_ || acked_ == total();

@@ -53,7 +53,8 @@ class SnapshotSender {
     /// does not tell any more.
     std::function<Result<raft::LogBase>(storage::Applied)> base_at;
     /// The last call, once: the follower stands on `base`; or why not. kCorruption: this replica's
-    /// own files are damaged. kUnavailable: the follower refused or is silent; begin another later.
+    /// own files are damaged. kUnavailable: the follower refused, is silent or does not install it;
+    /// begin another later.
     std::function<void(Status, const raft::LogBase& base)> done;
   };
 
@@ -108,6 +109,8 @@ class SnapshotSender {
   std::uint32_t attempt_ = 0;
   /// The follower has not yet said from where this attempt goes on.
   bool asking_ = false;
+  /// When the follower was last seen to lack bytes.
+  MonotonicTime incomplete_at_;
   std::uint64_t sent_ = 0;
   std::uint64_t acked_ = 0;  // At most sent_.
   bool reading_ = false;

@@ -23,6 +23,10 @@ struct SnapshotTuning {
   Duration retry_after = std::chrono::seconds(1);
   /// After so long without a word from the other end a transfer ends.
   Duration unheard_max = std::chrono::seconds(30);
+  /// A follower that has all bytes may take so long to install them, and their time at that rate on
+  /// top. The primary keeps its log meanwhile.
+  Duration install_max = std::chrono::minutes(5);
+  std::uint64_t install_bytes_per_second_least = std::uint64_t{4} << 20;
 };
 
 /// Runs `work` on a blocking pool and then `then` on the loop.

@@ -64,6 +64,12 @@ bool IsDrawn(const wire::Command& command) {
   return command.level >= features::kDrawnSessions;
 }
 
+/// From features::kDrawnSessions on.
+Leaves WhoLeavesAt(FeatureLevel level) {
+  if (level >= features::kSessionGrace) return Leaves::kAfterGrace;
+  return level >= features::kOwnedSessions ? Leaves::kOfLargestOwner : Leaves::kNeverWrote;
+}
+
 }  // namespace
 
 bool IsReplicated(std::string_view raw_key) {
@@ -213,9 +219,7 @@ Outcome StateMachine::OpenSession(LogIndex index, const wire::Command& command) 
   const SessionId id = command.drawn_session;
   // Once in many lifetimes of the universe; another is drawn then.
   if (id == SessionId() || sessions_.Find(id) != nullptr) return {Code::kUnavailable, index};
-  const bool is_owned = command.level >= features::kOwnedSessions;
-  sessions_.Open(id, staged_times_.session,
-                 is_owned ? Leaves::kOfLargestOwner : Leaves::kNeverWrote, command.session_owner);
+  sessions_.Open(id, staged_times_.session, WhoLeavesAt(command.level), command.session_owner);
   return {Code::kOk, index};
 }
 

@@ -199,6 +199,8 @@ SharedBytes Replica::MakeCommand(const Request& asked, wire::Command command, Pe
       command.level = std::max(command.level, features::kOwnedSessions);
       command.session_owner = asked.owner;
     }
+    if (level >= features::kSessionGrace)
+      command.level = std::max(command.level, features::kSessionGrace);
   } else if (request.has_verify_shard()) {
     command.body = proto::Command::kVerify;
   } else {

@@ -39,6 +39,7 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   raft.election_timeout = flags_.election_timeout;
   raft.lease = flags_.lease;
   raft.lease_reads = flags_.lease_reads;
+  options.node_window.shared_bytes = flags_.memory.peer_outbox_bytes;
   options.liveness.lease = flags_.lease;
   options.liveness.interval = flags_.heartbeat_interval;
   options.shard_loop.watch_interval = 2 * flags_.heartbeat_interval;

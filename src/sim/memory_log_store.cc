@@ -215,6 +215,22 @@ storage::LogStore::Usage MemoryLogStore::usage() const {
   return usage;
 }
 
+std::vector<ShardId> MemoryLogStore::HoldersBeyond(std::size_t bytes) const {
+  std::uint64_t first_kept = next_batch_ / kSegmentBatches;
+  std::size_t from_here_on = 0;
+  for (auto segment = segment_bytes_.rbegin(); segment != segment_bytes_.rend(); ++segment) {
+    from_here_on += segment->second;
+    if (from_here_on > bytes) break;
+    first_kept = segment->first;
+  }
+  std::vector<ShardId> holders;
+  for (const auto& [id, shard] : seen_) {
+    if (!shard.entries.empty() && shard.entries.front().batch / kSegmentBatches < first_kept)
+      holders.push_back(id);
+  }
+  return holders;
+}
+
 Duration MemoryLogStore::stalled_for() const {
   return in_flight_ == nullptr ? Duration(0) : options_.now() - in_flight_since_;
 }

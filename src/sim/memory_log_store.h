@@ -52,6 +52,7 @@ class MemoryLogStore final : public storage::LogStore {
   Result<std::size_t> Relocate(ShardId shard) override;
   void SetFeatureLevel(FeatureLevel level) override { level_ = std::max(level_, level); }
   [[nodiscard]] Usage usage() const override;
+  [[nodiscard]] std::vector<ShardId> HoldersBeyond(std::size_t bytes) const override;
   [[nodiscard]] Duration stalled_for() const override;
 
   /// The process or the machine stops. No `done` of before is called any more. Then TakeRecovery

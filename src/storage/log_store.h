@@ -116,6 +116,9 @@ class LogStore {
     bool lacks_room = false;
   };
   [[nodiscard]] virtual Usage usage() const = 0;
+  /// The shards with entries in the segments that must go for the log to have at most `bytes`. The
+  /// newest never must.
+  [[nodiscard]] virtual std::vector<ShardId> HoldersBeyond(std::size_t bytes) const = 0;
 
   /// How long the write or sync in flight has been going on; zero when none is. For liveness.
   [[nodiscard]] virtual Duration stalled_for() const = 0;

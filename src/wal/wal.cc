@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <future>
+#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -275,6 +276,18 @@ storage::LogStore::Usage Wal::usage() const {
   usage.oldest_segment_bytes = oldest.segment_bytes;
   for (const ShardId shard : usage.oldest) usage.holders_bytes += state_.Find(shard)->entry_bytes();
   return usage;
+}
+
+std::vector<ShardId> Wal::HoldersBeyond(std::size_t bytes) const {
+  std::vector<ShardId> holders;
+  const std::lock_guard lock(state_mutex_);
+  std::size_t from_here_on = 0;
+  for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
+    from_here_on += segment->second->header.segment_bytes;
+    if (from_here_on <= bytes || segment == segments_.rbegin()) continue;
+    std::ranges::copy(state_.HoldersOf(segment->first), std::back_inserter(holders));
+  }
+  return holders;
 }
 
 Duration Wal::stalled_for() const {

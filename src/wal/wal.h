@@ -81,6 +81,7 @@ class Wal final : public storage::LogStore {
   void SetFeatureLevel(FeatureLevel level) override;
   /// Spare files are not counted; there are at most SegmentPool::kSparesMax and one.
   [[nodiscard]] Usage usage() const override;
+  [[nodiscard]] std::vector<ShardId> HoldersBeyond(std::size_t bytes) const override;
   [[nodiscard]] Duration stalled_for() const override;
 
   /// Since it was opened.

@@ -1012,17 +1012,21 @@ std::vector<Sample> SaltedSegments() {
   return samples;
 }
 
+Sample EnvelopeOf(const std::string& name, const wire::Command& command) {
+  return {"command/" + name + "/" + std::to_string(command.level.value()),
+          std::string(wire::EncodeCommand(command).view()), [](std::string_view bytes) {
+            const auto read = wire::DecodeCommand(bytes);
+            if (!read) return Status(Code::kCorruption, "it is no command");
+            return Same(std::string(wire::EncodeCommand(*read).view()), bytes);
+          }};
+}
+
 std::vector<Sample> Envelopes() {
   std::vector<Sample> samples;
   wire::Command command;
   const auto add = [&](const std::string& name, proto::Command::BodyCase body) {
     command.body = body;
-    samples.push_back({"command/" + name + "/8", std::string(wire::EncodeCommand(command).view()),
-                       [](std::string_view bytes) {
-                         const auto read = wire::DecodeCommand(bytes);
-                         if (!read) return Status(Code::kCorruption, "it is no command");
-                         return Same(std::string(wire::EncodeCommand(*read).view()), bytes);
-                       }});
+    samples.push_back(EnvelopeOf(name, command));
   };
   command.level = FeatureLevel(8);
   command.session_time_us = 77;
@@ -1067,6 +1071,16 @@ std::vector<Sample> ApplyBacklog() {
   return samples;
 }
 
+std::vector<Sample> SessionGrace() {
+  wire::Command command;
+  command.body = proto::Command::kOpenSession;
+  command.level = FeatureLevel(9);
+  command.session_time_us = 77;
+  command.drawn_session = SessionId(0x9d1f03a755c2e810);
+  command.session_owner = 6;
+  return {EnvelopeOf("open_session", command)};
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
@@ -1076,7 +1090,7 @@ std::vector<Release> Releases() {
           {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
           {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()},
           {"0.8.0", SaltedSegments()},     {"0.9.0", Envelopes()},
-          {"0.9.1", ApplyBacklog()}};
+          {"0.9.1", ApplyBacklog()},       {"0.10.0", SessionGrace()}};
 }
 
 std::vector<Sample> LevelOne() {

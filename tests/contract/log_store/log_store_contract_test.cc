@@ -300,6 +300,17 @@ TEST_P(LogStoreContract, AnEntryOfTheLargestSizeFits) {
   EXPECT_EQ(read->front().data.size(), std::size_t{8 << 20});
 }
 
+TEST_P(LogStoreContract, AllHoldersOfSegmentsBeyondASizeAreNamed) {
+  Append(Entries(ShardId(1), 1, 1, 1));
+  WriteSegmentsAndTruncateThem();
+  Append(Entries(ShardId(2), 1, 1, 1));
+  const std::size_t bytes = store().usage().bytes;
+  EXPECT_THAT(store().HoldersBeyond(bytes), ::testing::IsEmpty());
+  EXPECT_THAT(store().HoldersBeyond(bytes - 1), ElementsAre(ShardId(1)));
+  WriteSegmentsAndTruncateThem();
+  EXPECT_THAT(store().HoldersBeyond(0), ::testing::UnorderedElementsAre(ShardId(1), ShardId(2)));
+}
+
 TEST_P(LogStoreContract, TheShardThatHoldsTheLogBackIsNamedAndCuttingItFreesIt) {
   const ShardId idle(1);
   Append(Entries(idle, 1, 1, 1));

@@ -45,6 +45,7 @@ node::NodeOptions NodeOptionsOf(Random& random) {
   options.replica.raft.cache_bytes_max = 2000;
   options.replica.raft.append_bytes_max = 500;
   options.replica.raft.window_bytes_max = 2000;
+  options.node_window = {.own_bytes = 300, .shared_bytes = 2000};
   options.shard_loop.message_bytes_max = 1000;
   options.shard_loop.slice_replicas = 2;
   options.log_compactor.interval = 200ms;

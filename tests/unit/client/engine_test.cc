@@ -92,6 +92,48 @@ TEST_F(EngineTest, CallsThatWaitGoOnWhenOneOfThemFindsThePrimary) {
   EXPECT_LE(last - first, 2ms) << "the others need not wait for their own pause to end";
 }
 
+/// 500 puts wait for a primary of their shard.
+class WaitingPuts : public ClientFixture {
+ protected:
+  void SetUp() override {
+    ClientFixture::SetUp();
+    ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+    cluster_.SetPrimary(0, 0);
+    for (int i = 0; i < 500; ++i) puts_.push_back(Put(KeyIn(0), "v"));
+    loop_.RunFor(500ms);
+    cluster_.arrivals.clear();
+  }
+  void ExpectAllToEnd(Code code, Duration within) {
+    const MonotonicTime start = loop_.Now();
+    for (const auto& put : puts_) ASSERT_EQ(Wait(put).status().code(), code);
+    EXPECT_LE(loop_.Now() - start, within);
+  }
+
+  std::vector<Handle<Result<Version>>> puts_;
+};
+
+// The run: two of five nodes are off. The calls for shards without a majority took the nodes' time
+// from the others.
+TEST_F(WaitingPuts, AskForEachOther) {
+  loop_.RunFor(1s);
+  EXPECT_LE(cluster_.CountArrivals(IsWrite), 1000U) << "one alone asks 50 times";
+  cluster_.SetPrimary(0, 2);
+  ExpectAllToEnd(Code::kOk, 1500ms / 32 + 3ms);
+}
+
+TEST_F(WaitingPuts, AllHearAnErrorOfTheNewPrimary) {
+  cluster_.answer = [](std::uint32_t, const proto::Request&) {
+    return FakeCluster::Error(Code::kDiskFull, "full", Effect::kNotApplied);
+  };
+  ExpectAllToEnd(Code::kDiskFull, 2 * tuning_.no_primary.most + 2ms);
+}
+
+TEST_F(WaitingPuts, GoOnWhenTheCallThatAskedHasEnded) {
+  EXPECT_FALSE(Wait(Get(KeyIn(0), {.timeout = 30ms})).ok());
+  cluster_.SetPrimary(0, 2);
+  ExpectAllToEnd(Code::kOk, 530ms / 32 + 3ms);
+}
+
 TEST_F(EngineTest, AKilledPrimaryIsLeftAtOnce) {
   ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
   cluster_.Kill(1);

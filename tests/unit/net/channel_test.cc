@@ -316,6 +316,17 @@ TEST_F(ChannelTest, ACallThatFailsWithOthersCannotBeCancelledByThem) {
   EXPECT_FALSE(NextError().ok());
 }
 
+// The run: the certificate was renewed since. On a single node, the calls under way failed.
+TEST_F(ChannelTest, AnOldCertificateThatIsNotTakenAnyMoreIsNoRefusal) {
+  Call(Make(), 1);
+  const auto server = Accept();
+  ReadRequest(server.get());
+  proto::Goodbye goodbye;
+  goodbye.mutable_error()->set_code(static_cast<std::uint32_t>(Code::kUnauthenticated));
+  server->WriteFrame(FrameType::kGoodbye, 0, goodbye);
+  EXPECT_EQ(NextError().code(), Code::kUnavailable);
+}
+
 TEST_F(ChannelTest, AGoodbyeIsPassedOn) {
   Channel* channel = Make();
   Call(channel, 1);

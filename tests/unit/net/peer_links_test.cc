@@ -323,6 +323,24 @@ TEST(PeerLinksTest, AResetAloneIsNotGone) {
   EXPECT_EQ(NextNews(&one), "gone 2 boot 7");
 }
 
+// The run: the peer reads new files, and ends the links that had shown a certificate which has
+// ended since. It was cut off for a second or two, as if it had refused this node.
+TEST(PeerLinksTest, ALinkWhoseCertificateIsNotTakenAnyMoreIsDialedAnewAtOnce) {
+  TestNode one(1, 1);
+  FakePeer peer;
+  one.Know(2, peer.port());
+  peer.Link(&one, 7);
+  proto::Goodbye goodbye;
+  goodbye.mutable_error()->set_code(static_cast<std::uint32_t>(Code::kUnauthenticated));
+  const auto start = std::chrono::steady_clock::now();
+  for (int time = 0; time < 3; ++time) {
+    for (const auto& socket : std::span(peer.sockets).last(2))
+      socket->WriteFrame(wire::FrameType::kGoodbye, 0, goodbye);
+    peer.Link(&one, 7);
+  }
+  EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(3));
+}
+
 TEST(PeerLinksTest, AnotherBootInTheAnswerMeansGone) {
   TestNode one(1, 1);
   FakePeer peer;

@@ -161,12 +161,16 @@ class ScriptedLog final : public storage::LogStore {
   }
   void SetFeatureLevel(FeatureLevel level) override { level_now = std::max(level_now, level); }
   [[nodiscard]] Usage usage() const override { return usage_now; }
+  [[nodiscard]] std::vector<ShardId> HoldersBeyond(std::size_t /*bytes*/) const override {
+    return holders_beyond;
+  }
   [[nodiscard]] Duration stalled_for() const override {
     if (when_asked) when_asked();
     return stalled_now;
   }
 
   Usage usage_now;
+  std::vector<ShardId> holders_beyond;
   FeatureLevel level_now;
   std::vector<ShardId> rewritten;
   /// What each Rewrite says to take.

@@ -280,6 +280,16 @@ TEST_F(LivenessTest, AnotherDirectorysLateHeartbeatIsNotHeard) {
   EXPECT_THAT(Named(ack), ElementsAre(Pair(1, 0)));
 }
 
+// The run: links come up while a node loads its replicas. The first one that was dialed anew passed
+// for another directory's, and the peer's shards elected.
+TEST_F(LivenessTest, AListOutlastsANewLinkToTheSameDirectory) {
+  for (const std::uint32_t node : {2U, 3U}) Answer(Beat(1, 1, Leads{{node, 6}}), Peer(node));
+  liveness_->OnConnected(Peer(2));
+  EXPECT_FALSE(Answer(Beat(2, 1), Peer(2)).needs_list());
+  liveness_->OnConnected(Peer(3, 1, /*directory=*/8));
+  EXPECT_TRUE(Answer(Beat(2, 1), Peer(3, 1, /*directory=*/8)).needs_list());
+}
+
 // The leading side.
 
 TEST_F(LivenessTest, ListsToEachPeerOnlyWhatItIsAMemberOf) {

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "tests/unit/node/fake_outside.h"
+#include "tests/unit/node/lone_loop.h"
 
 namespace ringfort::node {
 namespace {
@@ -53,8 +54,7 @@ class CountedData final : public storage::ShardData {
 
 class LogCompactorTest : public testing::Test {
  protected:
-  void Start(std::uint32_t shards) {
-    LogCompactor::Shards kept;
+  void Start(std::uint32_t shards, LogCompactor::Shards kept = {}) {
     for (std::uint32_t i = 0; i < shards; ++i) {
       data_.push_back(std::make_shared<CountedData>());
       kept.push_back({ShardId(i), data_.back(), &shard_loop_});
@@ -68,6 +68,8 @@ class LogCompactorTest : public testing::Test {
     return flushes;
   }
 
+  /// Has a real replica, whose store outlives the compactor.
+  LoneLoop other_;
   HandLoop loop_;
   NotingTransport transport_;
   ScriptedLog log_;
@@ -158,6 +160,27 @@ TEST_F(LogCompactorTest, AFullLogFlushesWhoHoldsTheOldestSegment) {
   EXPECT_THAT(Flushes(), ElementsAre(0, 1, 0));
 }
 
+// The run: a member is away. One segment came free in each round, and more were written.
+TEST_F(LogCompactorTest, AllSegmentsBeyondTheBudgetAreCutUnlessTheOldestIsStuck) {
+  other_.Follow(2, Term(1));  // It does not hear that all members have the entry.
+  other_.loop().Pass(100ms);
+  ASSERT_TRUE(other_.replica().data()->Flush().ok());
+  const auto base_after = [&](Duration time) {
+    loop_.Pass(time);
+    other_.loop().RunTasks();
+    return other_.raft().log().base().index;
+  };
+  log_.usage_now = {1500, {ShardId(0)}};
+  Start(2, {{LoneLoop::kShard, other_.replica().data(), &other_.shards()}});
+  EXPECT_EQ(base_after(1s), LogIndex(0)) << "within the budget";
+  log_.holders_beyond = {LoneLoop::kShard};
+  EXPECT_EQ(base_after(1s), LogIndex(0)) << "a cut would free nothing";
+  log_.usage_now.oldest = {ShardId(7)};
+  EXPECT_EQ(base_after(1s), LogIndex(0)) << "nor behind a void copy";
+  log_.usage_now.oldest = {ShardId(1)};
+  EXPECT_EQ(base_after(200ms), LogIndex(1));
+}
+
 TEST_F(LogCompactorTest, ARoundFlushesAFewShardsOnly) {
   log_.usage_now.bytes = 1001;
   for (std::uint32_t i = 0; i < 20; ++i) log_.usage_now.oldest.emplace_back(i);
@@ -225,6 +248,20 @@ TEST_F(LogCompactorTest, NoMoreThanHalfALogIsWrittenAgainUntilThereIsRoom) {
   loop_.Pass(1s);
   log_.usage_now.bytes = 1001;
   loop_.Pass(1900ms);
+  EXPECT_THAT(log_.rewritten, SizeIs(4));
+}
+
+// Else one stuck entry keeps a busy log from ever having room again.
+TEST_F(LogCompactorTest, OrUntilTheLogHasGrownByItsBudget) {
+  log_.usage_now = {1001, {ShardId(0)}};
+  log_.rewritten_bytes = 251;
+  Start(1);
+  loop_.Pass(900ms);
+  log_.usage_now.bytes = 2001 + 2 * 251;
+  loop_.Pass(5s);
+  EXPECT_THAT(log_.rewritten, SizeIs(2));
+  ++log_.usage_now.bytes;
+  loop_.Pass(5s);
   EXPECT_THAT(log_.rewritten, SizeIs(4));
 }
 

@@ -39,7 +39,7 @@ class Core : public testing::Test {
     for (std::uint32_t id = 1; id <= 3; ++id) {
       restored.base.members.voters.push_back({ReplicaId(id), NodeId(id), {}});
     }
-    raft_.emplace(Options(), ReplicaId(1), restored, Random(1), now_);
+    raft_.emplace(Options{.node_windows = &windows_}, ReplicaId(1), restored, Random(1), now_);
   }
 
   void Carry() {
@@ -70,9 +70,36 @@ class Core : public testing::Test {
   }
 
   MonotonicTime now_{milliseconds(1000)};
+  NodeWindows windows_{{.own_bytes = 10'000, .shared_bytes = 1 << 20}};
   std::optional<Raft> raft_;
   std::optional<Message> said_;  ///< The last message that had to wait for a sync.
 };
+
+// [log.node-window]
+TEST_F(Core, SharesAWindowWithTheOtherShardsOfItsNode) {
+  BecomePrimary();
+  Acknowledge(2, 1);
+  Acknowledge(3, 1);
+  NodeWindows::Share other = windows_.ShareOf(NodeId(2));
+  other.Set(1 << 20);
+  ASSERT_TRUE(other.has_room());
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_TRUE(raft_->Propose(now_, {SharedBytes(std::string(8000, 'v'))}));
+    Carry();
+  }
+  const auto sent_to = [this](std::uint32_t id) {
+    return raft_->progress().at(ReplicaId(id)).next - 1;
+  };
+  EXPECT_EQ(sent_to(2), LogIndex(4));
+  EXPECT_EQ(sent_to(3), LogIndex(11)) << "each node has its own";
+  other.Set(2 << 20);
+  Acknowledge(2, 4);
+  EXPECT_EQ(sent_to(2), LogIndex(11)) << "one append goes however full it is";
+  other.Set(1 << 20);
+  EXPECT_FALSE(other.has_room());
+  raft_->StepDown(now_);
+  EXPECT_TRUE(other.has_room());
+}
 
 // Raft paper, section 5.4.1. A pre-vote refuses such a candidate first; the vote must not rely on
 // it.

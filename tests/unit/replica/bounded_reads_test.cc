@@ -119,6 +119,19 @@ TEST_F(BoundedReads, WhoCannotProveItSendsTheClientOn) {
   EXPECT_EQ(Read(100)->calls, 1);
 }
 
+// The run: the follower's store stalls. Each read that came to it waited for up to 70 ms.
+TEST_F(BoundedReads, WhoIsKnownToBeBehindLetsNobodyWait) {
+  Read(10);
+  Reply(Question().value(), 2);
+  follower_.Pass(milliseconds(70));
+  ExpectSentOn(*Read(10));
+  Append(2);
+  const auto read = Read(10);
+  EXPECT_EQ(read->calls, 0);
+  Reply(Question().value(), 2);
+  EXPECT_EQ(read->response.got().entries_size(), 1);
+}
+
 // The run: the primary is 140 ms away. No read was ever answered by the follower beside the client.
 TEST_F(BoundedReads, ALateAnswerServesLaterReadsWithItsOwnAge) {
   Read(1000);

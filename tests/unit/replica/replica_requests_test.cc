@@ -174,6 +174,33 @@ TEST_F(NewerPrimary, DrawsTheIdsOfSessions) {
   EXPECT_EQ(before->code(), Code::kOk) << "a session of before goes on";
 }
 
+// [session.grace]
+TEST_F(NewerPrimary, KeepsSessionsThatAreOpenedTogetherFromThatLevelOn) {
+  const auto open = [this](std::size_t count) {
+    std::vector<std::shared_ptr<Answer>> opened(count);
+    for (auto& one : opened) one = world_.Ask(OpenRequest());
+    Commit();
+    return opened;
+  };
+  const auto put = [this](const Answer& opened) {
+    return world_.Ask(WriteRequest(opened.response.session_opened().session(), 1, {Put("a", "1")}));
+  };
+  world_.level = features::kEnvelopes;
+  for (std::size_t sessions = 0; sessions < kSessionsMax; sessions += 512) {
+    for (const auto& opened : open(512)) put(*opened);
+  }
+  Commit();
+  world_.Move(std::chrono::microseconds(kSessionGraceUs + 1));
+  for (const FeatureLevel level : {features::kEnvelopes, features::kSessionGrace}) {
+    world_.level = level;
+    std::vector<std::shared_ptr<Answer>> puts;
+    for (const auto& opened : open(5)) puts.push_back(put(*opened));
+    Commit();
+    EXPECT_EQ(std::ranges::count(puts, Code::kOk, &Answer::code),
+              level == features::kSessionGrace ? 5 : 1);
+  }
+}
+
 TEST_F(NewerPrimary, SaysWhichVersionAConditionMet) {
   const auto put = AskPut("a", "1");
   Commit();

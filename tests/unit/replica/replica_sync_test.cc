@@ -74,6 +74,22 @@ TEST_F(Follower, AcknowledgesAndAppliesOnlyWhatIsSynced) {
   EXPECT_EQ(Applied(), LogIndex(2));
 }
 
+// [node.bounded]
+TEST_F(Follower, KeepsFewAnswersWhileItsLogStalls) {
+  follower_.Hear(1, Term(1), Append(0, {EntryOf(LogIndex(1), OpenSession())}, 0));
+  for (int asked = 1; asked <= 1000; ++asked) {
+    follower_.RunReadyPasses();
+    follower_.Hear(1, Term(1), Append(1, {}, asked == 1000 ? 1 : 0));
+  }
+  follower_.RunReadyPasses();
+  EXPECT_TRUE(Replies().empty());
+  follower_.Settle();
+  const auto replies = Replies();
+  ASSERT_EQ(replies.size(), 32U);
+  EXPECT_EQ(replies.back().commit, LogIndex(1)) << "the newest is among them";
+  EXPECT_TRUE(follower_.cell().Follows(Term(1), NodeId(1)));
+}
+
 // Ticks come to all shards at once, and gets waited while all of them applied.
 TEST_F(Follower, WhoIsWrittenAllTheTimeAppliesBatchesInItsOwnTurns) {
   const auto applied = [this] { return follower_.replica().data()->applied().index; };

@@ -237,20 +237,75 @@ TEST(Sessions, OneWithoutAWriteLeavesBeforeTheOwnersOthers) {
   EXPECT_NE(sessions.Find(SessionId(1)), nullptr) << "used meanwhile";
 }
 
+// [session.grace]
+class FullTable : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kFleet = 1'000'000;
+
+  /// With sessions that have written at time 0: of that owner, or each of its own.
+  void Fill(std::optional<std::uint64_t> owner) {
+    while (last_ < kSessionsMax) {
+      ++last_;
+      OpenAndWrite(&sessions_, last_, 0, owner.value_or(last_));
+    }
+  }
+  /// kFleet opens so many at once. Returns how many of them are left.
+  std::uint64_t Burst(std::uint64_t count, std::uint64_t at, Leaves leaves = Leaves::kAfterGrace) {
+    for (std::uint64_t i = 0; i < count; ++i)
+      sessions_.Open(SessionId(++last_), SessionTime(at), leaves, kFleet);
+    sessions_.Commit();
+    EXPECT_EQ(sessions_.size(), kSessionsMax);
+    return LeftOf(last_ - count + 1, last_);
+  }
+  std::uint64_t LeftOf(std::uint64_t first, std::uint64_t last) const {
+    std::uint64_t left = 0;
+    for (std::uint64_t id = first; id <= last; ++id)
+      left += sessions_.Find(SessionId(id)) != nullptr ? 1 : 0;
+    return left;
+  }
+
+  Sessions sessions_;
+  std::uint64_t last_ = 0;
+};
+
+TEST_F(FullTable, ClientsThatStartTogetherKeepTheirSessions) {
+  Fill(kFleet);
+  EXPECT_EQ(Burst(500, kSessionGraceUs + 1, Leaves::kOfLargestOwner), 1U)
+      << "as below that feature level";
+  EXPECT_EQ(Burst(500, kSessionGraceUs + 1), 500U);
+}
+
+TEST_F(FullTable, WhoHasNotWrittenInItsGraceLeavesFirst) {
+  Fill(kFleet);
+  for (std::uint64_t i = 1; i <= 5; ++i) EXPECT_EQ(Burst(500, i * (kSessionGraceUs + 1)), 500U);
+  EXPECT_EQ(LeftOf(1, kSessionsMax), kSessionsMax - 500);
+}
+
+TEST_F(FullTable, WhoWritesStays) {
+  Fill(kFleet);
+  EXPECT_EQ(Burst(500, kSessionGraceUs), 1U);
+}
+
+TEST_F(FullTable, SmallerOwnersLoseOnlyWhatIsAbandoned) {
+  Fill(std::nullopt);
+  EXPECT_EQ(Burst(500, kAbandonedAfterUs), 1U);
+  EXPECT_EQ(Burst(500, kAbandonedAfterUs + 1), 500U);
+}
+
 // What one replica has applied in small batches, and another loaded in between.
-TEST(Sessions, TheOrderFollowsFromTheTableAlone) {
+void ExpectSameOrder(Leaves leaves, std::uint64_t step_us) {
   Random random(5);
   Sessions steady;
   Sessions moody;
   std::uint64_t next = 1;
-  for (std::uint64_t at = 1; at < 40'000; ++at) {
+  for (std::uint64_t at = step_us; at < 40'000 * step_us; at += step_us) {
     const std::uint64_t id = random.OneIn(3) ? 1 + random.Below(next) : 0;
     const std::uint64_t owner = random.Below(4);
     for (Sessions* sessions : {&steady, &moody}) {
       if (id != 0) {
         sessions->Use(SessionId(id), Sequence(1 + id % 2), SessionTime(at));
       } else {
-        sessions->Open(SessionId(next), SessionTime(at), Leaves::kOfLargestOwner, owner);
+        sessions->Open(SessionId(next), SessionTime(at), leaves, owner);
       }
     }
     if (id == 0) ++next;
@@ -267,6 +322,11 @@ TEST(Sessions, TheOrderFollowsFromTheTableAlone) {
     if (reloads) moody = std::move(loaded);
   }
   EXPECT_EQ(steady.size(), kSessionsMax);
+}
+
+TEST(Sessions, TheOrderFollowsFromTheTableAlone) {
+  ExpectSameOrder(Leaves::kOfLargestOwner, 1);
+  ExpectSameOrder(Leaves::kAfterGrace, kSessionGraceUs / 11'000);  // They leave at about that age.
 }
 
 TEST(Sessions, WhoWroteExpiresAllTheSame) {

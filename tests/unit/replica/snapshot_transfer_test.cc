@@ -121,6 +121,18 @@ TEST(SnapshotTransfer, KeepsTheNodesPace) {
   EXPECT_LE(seconds, 1.1 * least + 0.1);
 }
 
+// The run: the follower's store stalls, and its loop answers. The primary kept its log for ever.
+TEST(SnapshotTransfer, AnInstallThatHangsIsGivenUp) {
+  SnapshotWorld world(7);
+  world.install_at_once = false;
+  world.StartSender();
+  const MonotonicTime until = world.now + 2 * SmallTuning().install_max;
+  while (world.now < until && !world.done.has_value()) world.Step();
+  EXPECT_TRUE(world.installed.has_value());
+  ASSERT_TRUE(world.done.has_value());
+  EXPECT_EQ(world.done->code(), Code::kUnavailable);
+}
+
 TEST(SnapshotTransfer, ASlowInstallIsAskedForUntilItIsThere) {
   SnapshotWorld world(7);
   world.install_at_once = false;
