@@ -9,7 +9,7 @@ namespace {
 
 /// What is left of a window that was too wide.
 constexpr double kShrink = 0.7;
-/// Growth a round trip once the window has been too wide.
+/// Growth a round trip once the window has been too wide, at most.
 constexpr double kRequestsStep = 32;
 constexpr double kBytesStep = 256 << 10;
 /// How long the shortest time to an answer is believed, at least; at most twice that.
@@ -57,12 +57,18 @@ void Window::Quick(std::size_t bytes, Flow flow, MonotonicTime sent_at, Monotoni
     return Shrink(sent_at, now, /*requests_too=*/false);
   }
   if (!std::exchange(used_up_[flow], false)) return;
-  requests_max_ += requests_max_ < requests_known_good_ ? 1 : kRequestsStep / requests_max_;
+  requests_max_ += requests_max_ < requests_known_good_ ? 1 : SlowGrowth(took);
   bytes_max_ += bytes_max_ < bytes_known_good_
                     ? static_cast<double>(bytes)
                     : kBytesStep * static_cast<double>(bytes) / bytes_max_;
   requests_max_ = std::min(requests_max_, static_cast<double>(tuning_->requests_most));
   bytes_max_ = std::min(bytes_max_, static_cast<double>(tuning_->bytes_most));
+}
+
+// That it is too wide shows a round trip later. Until then a queue may grow by delay_max.
+double Window::SlowGrowth(Duration took) const {
+  const std::chrono::duration<double> allowed = tuning_->delay_max;
+  return std::min(kRequestsStep / requests_max_, allowed / std::max(took, tuning_->delay_max));
 }
 
 void Window::Shortest::Note(Duration took, MonotonicTime now) {
@@ -80,10 +86,10 @@ bool Window::Shortest::IsOld(MonotonicTime now) const {
 Duration Window::RoundTrip(Way way) const {
   const Duration logged = shortest_logged_.get();
   if (way == Way::kNode || logged == Duration::max()) return shortest_.get();
-  // A write may wait for the sync that is under way, and then for its own. Not twice `logged`:
-  // under steady load that has a queue in it, which would grow with each half minute.
+  // A write may wait for the sync that is under way, and then for its own. Nothing is added to
+  // `logged`: under steady load that has a queue in it, which would grow with each half minute.
   const Duration alone = shortest_logged_alone_.get();
-  return alone == Duration::max() ? logged : logged + std::min(logged, alone);
+  return alone == Duration::max() ? logged : std::max(logged, 2 * std::min(logged, alone));
 }
 
 bool Window::IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const {

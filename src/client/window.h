@@ -102,6 +102,8 @@ class Window {
   }
   /// The same of a large request, which others of its size have stood before.
   [[nodiscard]] bool IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const;
+  /// In requests, for one answer, once the window has been too wide.
+  [[nodiscard]] double SlowGrowth(Duration took) const;
   void Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too);
 
   const WindowTuning* tuning_;

@@ -99,7 +99,7 @@ class ClientFixture : public testing::Test {
   WhenBusy when_busy_ = WhenBusy::kWait;
   VirtualLoop loop_;
   FakeCluster cluster_{loop_};
-  Tuning tuning_;
+  const Tuning tuning_{};
   Engine engine_{loop_, cluster_, tuning_, 1};
   std::unique_ptr<Frontend> frontend_;
 };

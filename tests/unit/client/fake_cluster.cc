@@ -15,7 +15,7 @@ class FakeCluster::Link final : public Channel {
   ~Link() override { cluster_.links_.erase(this); }
 
   RequestId Send(wire::RequestView request, Done done) override {
-    const RequestId id = ++last_id_;
+    const RequestId id = ++cluster_.last_request_;
     const std::uint32_t there = node();
     const bool other = expected_ != NodeId() && there != 0 && there != expected_.value();
     Status refusal = cluster_.refusals[there];
@@ -69,7 +69,6 @@ class FakeCluster::Link final : public Channel {
   FakeCluster& cluster_;
   const std::uint32_t place_;
   NodeId expected_;
-  RequestId last_id_ = 0;
   std::map<RequestId, Waiting> waiting_;
 };
 

@@ -127,6 +127,8 @@ class FakeCluster final : public Dialer {
   std::map<std::uint32_t, std::uint32_t> who_is_at_;
   std::vector<std::uint32_t> primaries_;
   std::set<Link*> links_;
+  /// Over all links: a new one may have the address of a closed one, whose answers still come.
+  Channel::RequestId last_request_ = 0;
   std::uint64_t last_index_ = 100;
   std::map<std::pair<std::string, std::string>, Stored> data_;
   std::map<std::uint32_t, std::map<std::uint64_t, Session>> sessions_;

@@ -182,7 +182,6 @@ TEST_F(BusyNode, LongBatchesOfWritesFormNoLongerAndLongerQueue) {
     longest = std::max(longest, free_at - loop_.Now());
     return free_at - loop_.Now();
   };
-  tuning_.window.requests_least = 2;
   const std::string key = KeyIn(0);
   for (int batch = 0; batch < 4; ++batch) {
     longest = 0s;
@@ -190,7 +189,7 @@ TEST_F(BusyNode, LongBatchesOfWritesFormNoLongerAndLongerQueue) {
     for (int i = 0; i < 15'000; ++i) last = Put(key, "v", {.timeout = 10min});
     ASSERT_TRUE(Wait(last).ok());
   }
-  EXPECT_LT(longest, 1500ms) << "it stays at 1.1 s from the third batch on";
+  EXPECT_LT(longest, 1500ms) << "twice the narrowest window, and twice delay_max";
 }
 
 TEST_F(BusyNode, WritesThatAllTakeLongerThanATryAreSoonSentOnce) {
