@@ -31,6 +31,14 @@ def Put(cluster, keys, puts):
         puts -= cluster.Bench("put", *keys, "--outstanding=1024", "--seconds=1s", f"--seed={random.getrandbits(31)}")["answered"]
 
 
+class FilledCluster(Cluster):
+    """After a load, its log and its buffers are as full as small puts make them."""
+
+    def Load(self, kind, *words):
+        super().Load(kind, *words)
+        Put(self, words, DATA["small"][1])
+
+
 def Fill(cluster, programs, keys, puts):
     """These programs take over, and fill log and buffers: they gain nothing by what others have flushed or cut."""
     cluster.KillAll()
@@ -47,6 +55,8 @@ def Restarts(name, stores, rounds):
         Put(cluster, keys, puts)
         for _ in range(rounds):
             for store, programs in reversed(stores.items()):
+                if puts and cluster.env["RINGFORT_BIN_DIR"] != str(programs):
+                    Fill(cluster, programs, keys, puts)
                 Put(cluster, keys, puts // 5)  # More than was flushed early meanwhile.
                 cluster.KillAll()
                 yield "kill -9 at full load", store, Start(cluster, programs, keys)

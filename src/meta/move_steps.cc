@@ -109,6 +109,10 @@ bool MoveSteps::MayBegin(const LastShardReport& news, const Nodes& missing,
 std::string MoveSteps::Hindrance(ShardId shard, const LastShardReport& news, NodeId node) const {
   if (!reports_.IsAlive(node, now_))
     return Name(node) + " does not answer (start it, or remove it)";
+  if (reports_.IsStalled(node, now_)) {
+    return "the log of " + Name(node) +
+           " waits for its disk (look at that disk, or remove the node)";
+  }
   const LastNodeReport& there = *reports_.Of(node);
   if (there.voids.contains(shard)) {
     return Name(node) + " keeps a void copy of it (ringfortctl shard " +

@@ -16,6 +16,9 @@
 namespace ringfort::meta {
 namespace {
 
+// A dying disk still ends a sync now and then.
+constexpr Duration kBackAfterStall = std::chrono::seconds(30);
+
 using ring::Move;
 using ring::MoveCause;
 using ring::NodeInfo;
@@ -113,9 +116,7 @@ class Round {
       return MoveStageOf(before_.map, shard, reports_.Of(shard));
     };
     Replan(&Edit(), stages);
-    for (const auto& [node, silent] : lost_now_) {
-      Event(Name(node) + " was not heard of for " + Seconds(silent) + ": " + Repair(node));
-    }
+    for (const auto& [node, why] : lost_now_) Event(Name(node) + " " + why + ": " + Repair(node));
     MisplacedShards anew;
     anew.LookAtAll(state().map, reports_);
     misplaced_ = anew.shards();
@@ -127,7 +128,7 @@ class Round {
     const auto edit = [this, i]() -> NodeInfo& { return Edit().map.nodes[i]; };
     if (node.state == NodeState::kRemoved) return false;
     const LastNodeReport* news = reports_.Of(node.id);
-    if (reports_.IsAlive(node.id, now_)) {
+    if (reports_.IsAlive(node.id, now_) && !reports_.IsStalled(node.id, now_)) {
       if (node.incarnation != news->identity.incarnation && node.state != NodeState::kJoining) {
         edit().incarnation = news->identity.incarnation;
         Event(Name(node.id) + " has another data directory than before");
@@ -137,15 +138,15 @@ class Round {
         Event(Name(node.id) + " is active");
         return true;
       }
-      if (node.lost) {
+      if (node.lost && news->stalled_at < now_ - kBackAfterStall) {
         edit().lost = false;
         Event(Name(node.id) + " is back");
         return true;
       }
-    } else if (const Duration silent = reports_.SinceHeard(node.id, since_, now_);
-               !node.lost && node.state != NodeState::kJoining && silent > options_.repair_after) {
+    } else if (std::string why = WhyLost(node.id);
+               !node.lost && node.state != NodeState::kJoining && !why.empty()) {
       edit().lost = true;
-      lost_now_.emplace_back(node.id, silent);
+      lost_now_.emplace_back(node.id, std::move(why));
       return true;
     }
     if (node.removing && IsEmpty(node.id, news)) {
@@ -155,6 +156,16 @@ class Round {
       Event(Name(node.id) + " was removed from the cluster");
     }
     return false;
+  }
+
+  // Of a node that is dead or stalled. Empty: it still has time [member.repair-after].
+  [[nodiscard]] std::string WhyLost(NodeId node) const {
+    const bool is_stalled = reports_.IsStalled(node, now_);
+    const Duration out_for = is_stalled ? std::min(reports_.Of(node)->log_stalled, now_ - since_)
+                                        : reports_.SinceHeard(node, since_, now_);
+    if (out_for <= options_.repair_after) return "";
+    return (is_stalled ? "has waited for the disk of its log for " : "was not heard of for ") +
+           Seconds(out_for);
   }
 
   void NoteAddresses() {
@@ -213,6 +224,8 @@ class Round {
       const LastShardReport* led = reports_.Of(shard);
       if (led == nullptr || led->changing || IsMember(led->members, node)) return false;
     }
+    // Whose log hangs cannot destroy a replica.
+    if (reports_.IsStalled(node, now_) && state().map.FindNode(node)->lost) return true;
     return !alive || news->replicas == 0 || OnlyLostVotersAreAmiss();
   }
 
@@ -322,8 +335,8 @@ class Round {
   const ReconcilerOptions& options_;
   Steps steps_;
   MoveSteps moves_{before_, reports_, now_, options_, &steps_.orders};
-  /// With how long they were silent.
-  std::vector<std::pair<NodeId, Duration>> lost_now_;
+  /// Each with its WhyLost().
+  std::vector<std::pair<NodeId, std::string>> lost_now_;
 };
 
 }  // namespace

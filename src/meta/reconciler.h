@@ -16,7 +16,8 @@
 namespace ringfort::meta {
 
 struct ReconcilerOptions {
-  /// A node that was not heard of for so long is replaced by others [member.repair-after].
+  /// A node that was not heard of for so long, or whose log hangs as long, is replaced by others
+  /// [member.repair-after].
   Duration repair_after = std::chrono::minutes(5);
   /// Moves that fill a node, and moves that a node's primaries feed, at the same time.
   std::size_t moves_per_node = 2;

@@ -57,6 +57,7 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   }
   if (!same) {
     node.since = now;
+    node.stalled_at = kNever;
     node.address.clear();
   }
   node.identity = from;
@@ -80,6 +81,10 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
     if (node.unheard_peers.size() < kPeersMax) node.unheard_peers.insert(NodeId(peer));
   }
   node.log_stalled = std::chrono::milliseconds(report.log_stalled_ms());
+  if (node.log_stalled > kDeadAfter) {
+    node.stalled_at = now;
+    node.ready = false;
+  }
   node.denied = report.denied();
   node.denied_last = OneLine(report.denied_last(), kReasonMax);
   node.tokens = report.tokens();
@@ -140,6 +145,10 @@ const LastShardReport* Reports::Of(ShardId shard) const {
 bool Reports::IsAlive(NodeId node, MonotonicTime now) const {
   const LastNodeReport* news = Of(node);
   return news != nullptr && now - news->heard_at <= kDeadAfter;
+}
+
+bool Reports::IsStalled(NodeId node, MonotonicTime now) const {
+  return IsAlive(node, now) && Of(node)->log_stalled > kDeadAfter;
 }
 
 Duration Reports::SinceHeard(NodeId node, MonotonicTime begin, MonotonicTime now) const {

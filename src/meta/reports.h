@@ -43,6 +43,8 @@ struct LastNodeReport {
   std::set<NodeId> unheard_peers;
   /// For how long its log has waited for the disk by now.
   Duration log_stalled{0};
+  /// When this process last reported more than kDeadAfter of that.
+  MonotonicTime stalled_at = kNever;
   /// Clients' requests that it has refused since it started, and why the last one.
   std::uint64_t denied = 0;
   std::string denied_last;
@@ -118,6 +120,8 @@ class Reports {
   /// For how long the node is silent: since its last report, or since it was taken in, but not for
   /// longer than since `begin`.
   [[nodiscard]] Duration SinceHeard(NodeId node, MonotonicTime begin, MonotonicTime now) const;
+  /// It is alive, and its log has waited for the disk for longer than kDeadAfter.
+  [[nodiscard]] bool IsStalled(NodeId node, MonotonicTime now) const;
   /// The voters on nodes that are alive, and are the primary or caught up.
   [[nodiscard]] std::vector<NodeId> HealthyVoters(const LastShardReport& news,
                                                   MonotonicTime now) const;

@@ -21,6 +21,8 @@ constexpr int kRoundsPerFlush = 10;
 constexpr int kRewritesPerFlush = 3;
 constexpr int kTrimsPerRound = 16;
 constexpr std::uint64_t kLooksPerRoundMax = 64;
+// A shard without a majority may never replay.
+constexpr Duration kReplayWaitMax = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -38,6 +40,8 @@ void LogCompactor::Start(Collect collect, CountWork count_work, OnStuck on_stuck
   collect_ = std::move(collect);
   count_work_ = std::move(count_work);
   on_stuck_ = std::move(on_stuck);
+  started_at_ = control_->Now();
+  bytes_at_start_ = log_->usage().bytes;
   Look();
 }
 
@@ -53,7 +57,8 @@ void LogCompactor::Look() {
     again();
     return;
   }
-  collect_([this, again](Shards shards) {
+  collect_([this, again, usage](Shards shards) {
+    if (WaitsForReplay(usage, shards)) return again();
     pool_->Post([this, again, shards = std::move(shards)]() mutable {
       Status status = FlushAndCompact(shards);
       shards.clear();
@@ -83,6 +88,16 @@ bool LogCompactor::IsRoundDue(std::size_t bytes) {
   if (bytes <= ShortLogBytes(options_.log_bytes_max)) return false;
   return bytes > options_.log_bytes_max || std::has_single_bit(unchanged_looks_) ||
          unchanged_looks_ % kLooksPerRoundMax == 0;
+}
+
+// No flush frees those entries yet, and to write them again slows their replay down [log.replay].
+bool LogCompactor::WaitsForReplay(const storage::LogStore::Usage& usage,
+                                  const Shards& shards) const {
+  if (control_->Now() >= started_at_ + kReplayWaitMax || usage.lacks_room) return false;
+  if (usage.bytes > bytes_at_start_ + options_.log_bytes_max / 4) return false;
+  const std::set<ShardId> holders(usage.oldest.begin(), usage.oldest.end());
+  return std::ranges::any_of(
+      shards, [&](const Kept& kept) { return kept.replays && holders.contains(kept.shard); });
 }
 
 Status LogCompactor::FlushAndCompact(const Shards& shards) {

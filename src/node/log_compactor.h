@@ -43,6 +43,8 @@ class LogCompactor {
     ShardId shard;
     std::shared_ptr<storage::ShardData> data;
     ShardLoop* loop;
+    /// As Raft::HasLongReplay.
+    bool replays = false;
   };
   using Shards = std::vector<Kept>;
   /// Finds all replicas of the node and hands them over, on the control loop.
@@ -64,6 +66,9 @@ class LogCompactor {
   void RenewRewrites(const storage::LogStore::Usage& usage);
   /// Of a look at a log of that size: whether it begins a round.
   bool IsRoundDue(std::size_t bytes);
+  /// Shortly after a start, a replica that keeps the oldest segment has yet to replay it.
+  [[nodiscard]] bool WaitsForReplay(const storage::LogStore::Usage& usage,
+                                    const Shards& shards) const;
   /// On the pool.
   Status FlushAndCompact(const Shards& shards);
   /// The shards that are cut whoever lags; `holders` keep the oldest segment of a full log.
@@ -85,6 +90,8 @@ class LogCompactor {
   Collect collect_;
   CountWork count_work_;
   OnStuck on_stuck_;
+  MonotonicTime started_at_;
+  std::size_t bytes_at_start_ = 0;
   /// The log's size and the count of work at the last look; and how many in a row have found them
   /// so.
   std::pair<std::size_t, std::uint64_t> seen_;

@@ -15,6 +15,9 @@ namespace {
 // is busy, whatever the entries are.
 constexpr std::size_t kApplyBytesMax = 256U << 10;
 constexpr std::uint64_t kApplyEntriesMax = 512;
+// Of a replay that clients wait for, the pool takes so many at once. Between two tasks it turns to
+// the followers [log.replay].
+constexpr std::uint64_t kPiecesOfAnAwaitedReplay = 4;
 constexpr int kPiecesPerPass = 8;
 constexpr Duration kPassMax = std::chrono::milliseconds(5);
 // An entry from here on is applied in the pool: its value is copied several times, and requests for
@@ -237,10 +240,15 @@ void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, 
   // Nobody waits for followers that replay: all of the node's share one turn [log.replay].
   const void* asker = this;
   if (raft_.IsReplaying() && raft_.role() != raft::Role::kPrimary) asker = log_;
+  std::size_t bytes_max = kApplyBytesMax;
+  if (replay_spread_.is_awaited()) {
+    last = std::min(raft_.applicable(), first + (kPiecesOfAnAwaitedReplay * kApplyEntriesMax - 1));
+    bytes_max *= kPiecesOfAnAwaitedReplay;
+  }
   InPool(
-      [this, self = shared_from_this(), work, first, last] {
+      [this, self = shared_from_this(), work, first, last, bytes_max] {
         if (work->entries.empty()) {
-          auto read = log_->Read(shard_, first, last, kApplyBytesMax);
+          auto read = log_->Read(shard_, first, last, bytes_max);
           if (!read.ok()) {
             // Never kCorruption: that is of the data. Whose log is damaged must stop, and is found
             // out at its next start [log.damage].

@@ -39,7 +39,7 @@ struct NodeInfo {
   NodeState state = NodeState::kActive;
   /// The directory that was admitted last; empty in a config, which knows none.
   Incarnation incarnation = {};
-  /// Was dead for so long that others take its replicas over.
+  /// Was dead or stalled for so long that others take its replicas over.
   bool lost = false;
   /// Draining: once it is empty it is gone.
   bool removing = false;

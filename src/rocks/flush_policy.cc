@@ -24,6 +24,11 @@ constexpr std::uint64_t kEmptyMemtableBytes = 2048;
 constexpr std::uint64_t kReplayedWritesMax = 200'000;
 // Fewer are not worth a table.
 constexpr std::uint64_t kEarlyWritesMin = 1000;
+// At full load, flushes cost puts. So more may be left to replay, and tables are to be larger
+// (decision 0071). A buffer above the default allows more: one write for so many of its bytes.
+constexpr std::uint64_t kBusyWritesMax = 700'000;
+constexpr std::uint64_t kBufferBytesPerWrite = 384;
+constexpr std::uint64_t kBusyWritesMin = 16'000;
 // About every fourth flush has the base level written again. The pause goes by its largest size:
 // below a smaller one there are further levels to write.
 constexpr std::uint64_t kFlushesPerCompaction = 4;
@@ -68,7 +73,7 @@ bool FlushPolicy::IsDue(const Member* member) {
   if (member->unflushed_bytes() >= std::clamp(bytes_max_ / 4, kMemberBytesMin, kMemberBytesMax)) {
     return true;
   }
-  if (!IsOverBudget()) return false;
+  if (!IsOverBudget()) return IsDueByWrites(member);
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock.owns_lock()) return false;  // One is being chosen.
   // The largest frees the most.
@@ -78,9 +83,27 @@ bool FlushPolicy::IsDue(const Member* member) {
   return false;
 }
 
+bool FlushPolicy::IsDueByWrites(const Member* member) {
+  const ReplayBound bound{std::max(kBusyWritesMax, bytes_max_ / kBufferBytesPerWrite),
+                          kBusyWritesMin};
+  const std::uint64_t writes = unflushed_writes_;
+  if (writes <= bound.all_max || member->unflushed_writes() < bound.member_min) return false;
+  if (replayed_bytes_ > 0) return false;  // It would slow this replay down.
+  if (const std::uint64_t thousands = writes / 1000; looked_at_.exchange(thousands) == thousands) {
+    return false;
+  }
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  return lock.owns_lock() && ShortenReplay(bound, member) == member;
+}
+
 Duration FlushPolicy::FlushEarly() {
   if (unflushed_writes_ <= kReplayedWritesMax) return Duration(0);
   const std::lock_guard lock(mutex_);
+  const Member* const flushed = ShortenReplay({kReplayedWritesMax, kEarlyWritesMin}, nullptr);
+  return flushed == nullptr ? Duration(0) : PauseAfterEarlyFlush(flushed->size_bytes());
+}
+
+const FlushPolicy::Member* FlushPolicy::ShortenReplay(ReplayBound bound, const Member* caller) {
   std::vector<std::pair<std::uint64_t, Member*>> by_writes;
   // What no flush would remove is no reason to flush the others.
   std::uint64_t flushable = 0;
@@ -92,12 +115,11 @@ Duration FlushPolicy::FlushEarly() {
   }
   std::ranges::sort(by_writes, std::greater());
   for (const auto& [writes, member] : by_writes) {
-    if (flushable <= kReplayedWritesMax) break;
-    const Duration pause = PauseAfterEarlyFlush(member->size_bytes());
-    if (member->MayFlushEarly() && member->TryFlush()) return pause;
+    if (flushable <= bound.all_max || writes < bound.member_min) break;
+    if (member->MayFlushEarly() && (member == caller || member->TryFlush())) return member;
     flushable -= writes;
   }
-  return Duration(0);
+  return nullptr;
 }
 
 }  // namespace ringfort::rocks

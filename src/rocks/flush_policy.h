@@ -58,7 +58,7 @@ class FlushPolicy {
   }
 
   /// Something was applied to the member: whether it is to be flushed now. Where all together have
-  /// too much, another may be, which is flushed here.
+  /// too many bytes or writes, another may be, which is flushed here.
   [[nodiscard]] bool IsDue(const Member* member);
   /// Where a start would replay more than 200,000 writes, has the member with the most begin a
   /// flush [log.replay-bounded]. Returns the least pause before the next call: with it, the
@@ -70,7 +70,18 @@ class FlushPolicy {
   }
 
  private:
+  /// In writes: of all members together, and of one that is flushed for that.
+  struct ReplayBound {
+    std::uint64_t all_max;
+    std::uint64_t member_min;
+  };
+
   [[nodiscard]] bool IsOverBudget() const;
+  /// As IsDue, by the bound that holds at full load [log.replay-bounded].
+  [[nodiscard]] bool IsDueByWrites(const Member* member);
+  /// Beyond the bound, has the member with the most writes begin a flush, and returns it; else
+  /// null. `caller` is only returned. With mutex_.
+  const Member* ShortenReplay(ReplayBound bound, const Member* caller);
   /// Without what memtables take when they are empty: no flush frees that.
   [[nodiscard]] std::uint64_t Freeable(std::uint64_t bytes) const {
     return bytes - std::min(bytes, empty_bytes_.load());
@@ -82,6 +93,8 @@ class FlushPolicy {
   const std::uint64_t bytes_max_;
   std::atomic<std::uint64_t> unflushed_bytes_{0};
   std::atomic<std::uint64_t> unflushed_writes_{0};
+  /// Those, in thousands, when IsDueByWrites last asked the members.
+  std::atomic<std::uint64_t> looked_at_{0};
   std::atomic<std::uint64_t> recent_bytes_max_{0};
   std::atomic<std::uint64_t> replayed_bytes_{0};
   std::atomic<std::uint64_t> empty_bytes_{0};

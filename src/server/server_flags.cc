@@ -112,7 +112,8 @@ DEFINE_uint32(election_timeout_ms, 600,
               "a primary that is not heard of for so long, in milliseconds, is replaced; at least "
               "three times the lease");
 DEFINE_uint32(repair_after_s, 300,
-              "a node that is dead for so long, in seconds, is replaced: others take its copies "
+              "a node that is dead for so long, in seconds, or whose log hangs as long, is "
+              "replaced: others take its copies "
               "over. At least 5");
 DEFINE_uint32(stop_timeout_s, 30,
               "how long a polite stop waits for other nodes to take over, in seconds");
@@ -141,10 +142,11 @@ DEFINE_uint32(
     "so many reads (at least 4) may wait for a slow disk at once, and as many shards with "
     "writes that read; 2 to 256. Each read holds its answer, beside --memory_mb. 0: 32, or fewer "
     "with little memory or few descriptors");
-DEFINE_uint32(write_buffer_mb, 0,
-              "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256. Less "
-              "makes the start after a crash faster, and writes slower. Thousands of busy replicas "
-              "want 1 MiB for every four, and twice that as --log_mb");
+DEFINE_uint32(
+    write_buffer_mb, 0,
+    "memtables of all shards, in MiB; 0: a seventh of --memory_mb, at most 256. Much less "
+    "makes the start after a crash faster, and writes slower. Thousands of busy replicas "
+    "want 1 MiB for every four, and twice that as --log_mb");
 DEFINE_uint32(background_mb_per_s, 256,
               "flushes, compactions, and the reading and writing of snapshots' files, all shards "
               "together, in MiB a second, 8 to 1048576. Flushes come first; too little for what is "

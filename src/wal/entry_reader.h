@@ -1,7 +1,6 @@
 // Reads entries back from the segments, several with one read where they lie close together.
 #pragma once
 
-#include <memory>
 #include <vector>
 
 #include "raft/types.h"
@@ -11,12 +10,12 @@
 
 namespace ringfort::wal {
 
-/// An entry to be read. Holding the segment keeps its file from being reused.
+/// An entry to be read. The caller holds the segment, so that its file is not reused.
 struct PlacedEntry {
   LogIndex index;
   Term term;
   EntryPosition position;
-  std::shared_ptr<Segment> segment;
+  const Segment* segment;
 };
 
 /// The entries, in order. kCorruption, naming file and offset, when one of them is not what was

@@ -158,6 +158,15 @@ std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, const Segme
   return header;
 }
 
+std::size_t BytesBeforeBatch(std::string_view bytes) {
+  std::size_t at = 0;
+  while (at + kBatchHeaderBytes <= bytes.size() &&
+         LoadLittle<std::uint32_t>(bytes.data() + at) != kBatchMagic) {
+    at += 8;
+  }
+  return at;
+}
+
 std::string_view RecordTypeName(RecordType type) {
   switch (type) {
     case RecordType::kEntry: return "entry";

@@ -109,6 +109,8 @@ void SealBatch(BatchHeader header, std::uint64_t seed, std::span<const std::stri
 /// None when no batch of the segment begins here. Only the header is checked.
 std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, const SegmentHeader& segment,
                                              std::uint64_t seed);
+/// How many bytes at the front begin no batch, by a quick look. A multiple of 8, as batches lie.
+std::size_t BytesBeforeBatch(std::string_view bytes);
 
 enum class RecordType : std::uint8_t {
   kEntry = 1,           ///< payload: the entry's data

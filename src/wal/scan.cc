@@ -265,6 +265,10 @@ Status Scan::JudgeEnd() {
     if (!rest.ok()) return rest.status();
     for (std::string_view bytes = *rest; bytes.size() >= kBatchHeaderBytes;
          bytes.remove_prefix(8), at += 8) {
+      const std::size_t passed = BytesBeforeBatch(bytes);
+      bytes.remove_prefix(passed);
+      at += passed;
+      if (bytes.size() < kBatchHeaderBytes) break;
       const std::optional<BatchHeader> batch = DecodeBatchHeader(bytes, header_, seed_);
       if (!batch || batch->number < next) continue;
       later_batch = true;

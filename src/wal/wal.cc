@@ -245,6 +245,7 @@ Result<std::vector<raft::Entry>> Wal::Read(ShardId shard, LogIndex first, LogInd
     return Status(Code::kInvalidArgument, "a read of the log ends before it begins");
   }
   std::vector<PlacedEntry> placed;
+  std::vector<std::shared_ptr<Segment>> held;
   {
     const std::lock_guard lock(state_mutex_);
     const ShardLog* log = state_.Find(shard);
@@ -253,12 +254,16 @@ Result<std::vector<raft::Entry>> Wal::Read(ShardId shard, LogIndex first, LogInd
                                          std::to_string(last.value()) + " of shard " +
                                          std::to_string(shard.value()) + " are not in the log");
     }
+    placed.reserve(std::min(last - first, bytes_max / raft::Entry{}.size_bytes()) + 1);
     std::size_t bytes = 0;
     for (LogIndex index = first; index <= last; ++index) {
       const EntryPosition position = log->Position(index);
       bytes += raft::Entry{}.size_bytes() + position.payload_bytes;
       if (!placed.empty() && bytes > bytes_max) break;
-      placed.push_back({index, log->TermOf(index), position, segments_.at(position.segment)});
+      if (held.empty() || held.back()->header.sequence != position.segment) {
+        held.push_back(segments_.at(position.segment));
+      }
+      placed.push_back({index, log->TermOf(index), position, held.back().get()});
     }
   }
   return ReadEntries(shard, placed);

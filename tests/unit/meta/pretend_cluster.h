@@ -30,6 +30,7 @@ class PretendCluster {
     /// Replicas that are no members any more, and that it was not told to destroy.
     std::uint32_t stale_replicas = 0;
     std::set<ShardId> voids = {};
+    std::uint32_t log_stalled_ms = 0;
   };
   struct Shard {
     raft::Members members;

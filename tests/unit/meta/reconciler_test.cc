@@ -244,6 +244,29 @@ TEST_F(ReconcilerTest, TheTimeOfADeadNodeBeginsAnewWithAnotherPrimary) {
   EXPECT_TRUE(Node(cluster, NodeId(4)).lost);
 }
 
+// [member.repair-after]. The run: a node's disk hangs, and the node goes on reporting. Its shards
+// stayed at two copies that work.
+TEST_F(ReconcilerTest, ANodeWhoseLogHangsIsReplacedLikeADeadOne) {
+  PretendCluster cluster(4, 16, 3, 1);
+  const auto is_lost_after = [&](std::uint32_t stalled_ms, int seconds) {
+    cluster.nodes[NodeId(4)].log_stalled_ms = stalled_ms;
+    Run(&cluster, std::chrono::seconds(seconds));
+    return Node(cluster, NodeId(4)).lost;
+  };
+  EXPECT_FALSE(is_lost_after(29'000, 40));
+  cluster.ReplaceMetaPrimary();
+  EXPECT_FALSE(is_lost_after(60'000, 25)) << "all disks may have hung";
+  EXPECT_TRUE(is_lost_after(60'000, 10));
+  ExpectEvent(cluster, "the disk of its log for 30 s: its copies are made on other nodes");
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(cluster.ReplicasOn(NodeId(4)), 0U);
+  EXPECT_TRUE(is_lost_after(5, 25)) << "one sync that ends proves little";
+  EXPECT_FALSE(is_lost_after(5, 10));
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(cluster.ReplicasOn(NodeId(4)), 12U);
+  ExpectNothingWrong(cluster);
+}
+
 TEST_F(ReconcilerTest, ADeadNodeKeepsItsPlaceWhereNobodyCanTakeIt) {
   PretendCluster cluster(3, 8, 3, 1);
   cluster.Kill(NodeId(3));

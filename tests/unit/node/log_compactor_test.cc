@@ -116,6 +116,43 @@ TEST_F(LogCompactorTest, AFewEntriesInTheOldestSegmentAreWrittenAgainOnceARound)
   EXPECT_THAT(log_.rewritten, SizeIs(2)) << "a write might end the node";
 }
 
+// [log.replay]. The run: a crash at full load leaves a full log. The node wrote the entries of its
+// oldest segments again, while clients waited for their replay.
+class FullLogAtAStart : public LogCompactorTest {
+ protected:
+  void SetUp() override {
+    log_.usage_now = {1001, {ShardId(1)}};
+    Start(1, {{ShardId(1), replayed_, &shard_loop_, /*replays=*/true}});
+    loop_.Pass(5s);
+    EXPECT_EQ(replayed_->flushes, 0);
+    EXPECT_THAT(log_.rewritten, SizeIs(0));
+  }
+  std::shared_ptr<CountedData> replayed_ = std::make_shared<CountedData>();
+};
+
+TEST_F(FullLogAtAStart, WaitsForAReplayButNotForEver) {
+  loop_.Pass(5500ms);
+  EXPECT_FALSE(log_.rewritten.empty());
+}
+
+TEST_F(FullLogAtAStart, WaitsNoLongerOnceItHasGrown) {
+  log_.usage_now.bytes += 251;
+  loop_.Pass(500ms);
+  EXPECT_EQ(replayed_->flushes, 1);
+}
+
+TEST_F(FullLogAtAStart, WaitsNoLongerWithoutRoom) {
+  log_.usage_now.lacks_room = true;
+  loop_.Pass(500ms);
+  EXPECT_EQ(replayed_->flushes, 1);
+}
+
+TEST_F(FullLogAtAStart, WaitsOnlyForWhoKeepsItsOldestSegment) {
+  log_.usage_now.oldest = {ShardId(0)};
+  loop_.Pass(500ms);
+  EXPECT_THAT(Flushes(), ElementsAre(1));
+}
+
 TEST_F(LogCompactorTest, ManyEntriesOrShardsWaitUntilTheLogIsFull) {
   log_.usage_now = {
       .bytes = 500, .oldest = {ShardId(0)}, .oldest_segment_bytes = 160, .holders_bytes = 10};

@@ -87,6 +87,30 @@ TEST_F(EarlyFlush, DamagedDataAndFewWritesDoNotCount) {
   EXPECT_EQ(FlushedAfterALook(), Shards{2});
 }
 
+// The run: at full load only memory asked for flushes, and a start replayed 1,300,000 small puts.
+TEST_F(EarlyFlush, AtFullLoadNeedsNoLook) {
+  for (std::uint32_t shard = 1; shard <= 5; ++shard) Apply(shard, 137'000 + 1000 * shard);
+  EXPECT_EQ(Flushed(), Shards{});
+  Apply(1, 1);
+  EXPECT_EQ(Flushed(), Shards{5});
+  Apply(6, 150'000);
+  EXPECT_EQ(Flushed(), (Shards{5, 6}));
+}
+
+TEST_F(EarlyFlush, AtFullLoadMakesNoSmallTables) {
+  for (std::uint32_t shard = 1; shard <= 50; ++shard) Apply(shard, 15'000);
+  EXPECT_EQ(Flushed(), Shards{});
+  Apply(7, 1000);
+  EXPECT_EQ(Flushed(), Shards{7});
+}
+
+TEST_F(EarlyFlush, AtFullLoadDoesNotCountDamagedData) {
+  Apply(1, 150'000);
+  ASSERT_TRUE(store_->MarkDamaged(NameOf(1), Status(Code::kCorruption, "a bad block")).ok());
+  for (std::uint32_t shard = 2; shard <= 6; ++shard) Apply(shard, 140'000);
+  EXPECT_EQ(Flushed(), Shards{});
+}
+
 TEST_F(EarlyFlush, OfMuchDataAsksForAPause) {
   Apply(1, 100'000);
   Apply(2, 110'000, 1, std::size_t{8} << 20);
