@@ -226,9 +226,14 @@ struct NodeSummaryView {
   bool alive = false;
   /// Since its last report; of a node that was never heard of, since the primary was elected.
   std::chrono::milliseconds since_heard{0};
-  /// Of a dead node: until its replicas are replaced on others. Zero: that has begun, or it is
-  /// alive.
+  /// Of a dead or stalled node: until its replicas are replaced on others. Zero: that has begun,
+  /// or it is neither.
   std::chrono::milliseconds repair_in{0};
+  /// For how long its log has waited for one write. Zero: for 3 s or less.
+  std::chrono::milliseconds log_stalled{0};
+  /// What a sync of its log took, where that was far longer than on most nodes within the last half
+  /// minute. Others then lead its shards. Else zero.
+  std::chrono::milliseconds slow_sync{0};
   /// As it reports, learners among them; and as the map says, with all moves done.
   std::uint32_t replicas = 0;
   std::uint32_t replicas_planned = 0;

@@ -6,7 +6,7 @@ import struct
 from measuring.cluster import Cluster, Preloading
 
 # Offset and format of fields of MachineFaults, in tools/chaos/machine_faults.h.
-READ_DELAY_US, SYNC_FAULT, PART = (0, "I"), (4, "i"), (12, "256s")
+READ_DELAY_US, SYNC_FAULT, SYNC_DELAY_US, PART = (0, "I"), (4, "i"), (8, "I"), (12, "256s")
 STALLS = -1
 
 
@@ -27,6 +27,12 @@ class FaultyDiskCluster(Cluster):
         with self.machine.open("r+b") as faults:  # The nodes have it mapped.
             faults.seek(offset)
             faults.write(struct.pack(layout, value))
+
+    def SingleOut(self, node):
+        """Restarts the node. From now on faults are its alone."""
+        self.machine = self.home / f"machine-{node}"
+        self.machine.write_bytes(bytes(4096))
+        self.Do("restart", str(node))
 
     @contextlib.contextmanager
     def Stalled(self, node, folder):

@@ -314,7 +314,7 @@ void Engine::OnAttemptTimeout(Call* call) {
                        received - call->received_before >= tuning_.streaming_bytes;
   const bool quiet =
       !streams && (node->answers == call->answers_before || node->trust == Trust::kUnresponsive);
-  if (call->charged > 0) node->window.Congested(call->asked_at, now);
+  if (call->charged > 0) node->window.Overdue(call->charged, call->asked_at, now, call->way());
   if (streams || (!quiet && ++call->timeouts < TimeoutsOfABusyNode(*call, tuning_))) {
     call->answers_before = node->answers;
     call->received_before = received;

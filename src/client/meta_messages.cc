@@ -45,6 +45,8 @@ NodeSummaryView ToNodeSummary(const proto::NodeSummary& from) {
   to.alive = from.alive();
   to.since_heard = ToDuration<milliseconds>(from.since_heard_ms());
   to.repair_in = ToDuration<milliseconds>(from.repair_in_ms());
+  to.log_stalled = ToDuration<milliseconds>(from.log_stalled_ms());
+  to.slow_sync = ToDuration<milliseconds>(from.slow_sync_ms());
   to.replicas = from.replicas();
   to.replicas_planned = from.replicas_planned();
   to.primaries = from.primaries();

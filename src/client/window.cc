@@ -50,25 +50,34 @@ void Window::Quick(std::size_t bytes, Flow flow, MonotonicTime sent_at, Monotoni
   }
   if (way == Way::kLog) shortest_logged_.Note(took, now);
   shortest_.Note(took, now);
-  if (IsSlow(took, way)) return Congested(sent_at, now);
+  const bool is_slow = IsSlow(took, way);
+  if (is_slow && !IsSmallWrite(bytes, way)) return Congested(sent_at, now);
+  if (is_slow && !writes_.IsExpected(sent_at, now)) {
+    writes_.NoteSlow(sent_at, now);
+    return Congested(sent_at, now);
+  }
   // A page may be slow by itself. To narrow the window for it would only hold back the other flows.
   const bool is_lone_page = flow == Flow::kScans && large_bytes_ == bytes;
   if (!is_lone_page && IsSlowForItsSize(bytes, took, way)) {
     return Shrink(sent_at, now, /*requests_too=*/false);
   }
   if (!std::exchange(used_up_[flow], false)) return;
-  requests_max_ += requests_max_ < requests_known_good_ ? 1 : SlowGrowth(took);
-  bytes_max_ += bytes_max_ < bytes_known_good_
-                    ? static_cast<double>(bytes)
-                    : kBytesStep * static_cast<double>(bytes) / bytes_max_;
-  requests_max_ = std::min(requests_max_, static_cast<double>(tuning_->requests_most));
-  bytes_max_ = std::min(bytes_max_, static_cast<double>(tuning_->bytes_most));
+  const auto size = static_cast<double>(bytes);
+  const double safe = SafeGrowth(took);
+  if (is_slow) return Grow(safe, safe * size);  // It has shrunk in vain.
+  Grow(requests_max_ < requests_known_good_ ? 1 : std::min(kRequestsStep / requests_max_, safe),
+       bytes_max_ < bytes_known_good_ ? size : kBytesStep * size / bytes_max_);
+}
+
+void Window::Grow(double requests, double bytes) {
+  requests_max_ = std::min(requests_max_ + requests, static_cast<double>(tuning_->requests_most));
+  bytes_max_ = std::min(bytes_max_ + bytes, static_cast<double>(tuning_->bytes_most));
 }
 
 // That it is too wide shows a round trip later. Until then a queue may grow by delay_max.
-double Window::SlowGrowth(Duration took) const {
+double Window::SafeGrowth(Duration took) const {
   const std::chrono::duration<double> allowed = tuning_->delay_max;
-  return std::min(kRequestsStep / requests_max_, allowed / std::max(took, tuning_->delay_max));
+  return allowed / std::max(took, tuning_->delay_max);
 }
 
 void Window::Shortest::Note(Duration took, MonotonicTime now) {

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "client/flow.h"
 #include "client/tuning.h"
+#include "client/write_latency.h"
 
 namespace ringfort::client {
 
@@ -57,8 +58,12 @@ class Window {
   void Repeated(Duration took, MonotonicTime now) { shortest_logged_.Note(took, now); }
   /// So long a write took that was sent while the window IsNearlyEmpty().
   void Alone(Duration took, MonotonicTime now) { shortest_logged_alone_.Note(took, now); }
-  /// A request sent at `sent_at` was refused as too much, or had no answer in time.
+  /// A request sent at `sent_at` was refused as too much.
   void Congested(MonotonicTime sent_at, MonotonicTime now);
+  /// It had no answer within its time limit.
+  void Overdue(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way) {
+    if (!IsSmallWrite(bytes, way) || !writes_.IsExpected(sent_at, now)) Congested(sent_at, now);
+  }
 
   /// A request sent at `sent_at` is not waited for any more. Before its Ended().
   void GivenUp(MonotonicTime sent_at, MonotonicTime now, Way way) {
@@ -102,8 +107,12 @@ class Window {
   }
   /// The same of a large request, which others of its size have stood before.
   [[nodiscard]] bool IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const;
-  /// In requests, for one answer, once the window has been too wide.
-  [[nodiscard]] double SlowGrowth(Duration took) const;
+  [[nodiscard]] bool IsSmallWrite(std::size_t bytes, Way way) const {
+    return way == Way::kLog && !IsLarge(bytes);
+  }
+  /// In requests, for one answer, at most, once the window has been too wide.
+  [[nodiscard]] double SafeGrowth(Duration took) const;
+  void Grow(double requests, double bytes);
   void Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too);
 
   const WindowTuning* tuning_;
@@ -131,6 +140,7 @@ class Window {
   Shortest shortest_;
   Shortest shortest_logged_;
   Shortest shortest_logged_alone_;
+  WriteLatency writes_{*tuning_};
   MonotonicTime shrunk_at_ = kNever;
 };
 

@@ -20,8 +20,10 @@ constexpr Duration kDialMax = std::chrono::seconds(5);
 }  // namespace
 
 std::vector<std::string> Chronicle::Look(const ring::ClusterMap& map, const Reports& reports,
-                                         MonotonicTime since, MonotonicTime now) {
+                                         const SlowDisks& slow_disks, MonotonicTime since,
+                                         MonotonicTime now) {
   for (const ring::NodeInfo& node : map.nodes) LookAtNode(node, reports, since, now);
+  LookAtSlowDisks(slow_disks);
   LookAtLinks(map, reports, now);
   const std::pair heard(since, reports.shard_reports());
   if (std::exchange(heard_of_shards_, heard) != heard) LookAtPrimaries(map, reports);
@@ -110,6 +112,19 @@ void Chronicle::LookAtDisk(NodeId id, Duration stalled, Node* node) {
     lines_.push_back("the disk of " + Name(id) + " writes again, after more than " +
                      Seconds(std::exchange(node->stalled, Duration(0))));
   }
+}
+
+void Chronicle::LookAtSlowDisks(const SlowDisks& slow_disks) {
+  for (const auto& [node, took] : slow_disks) {
+    if (slow_disks_.contains(node)) continue;
+    lines_.push_back("the disk of " + Name(node) + " is slow: a sync of its log takes " +
+                     std::to_string(took / std::chrono::milliseconds(1)) + " ms");
+  }
+  for (const auto& [node, took] : slow_disks_) {
+    if (slow_disks.contains(node)) continue;
+    lines_.push_back("the disk of " + Name(node) + " no longer counts as slow");
+  }
+  slow_disks_ = slow_disks;
 }
 
 void Chronicle::LookAtLinks(const ring::ClusterMap& map, const Reports& reports,

@@ -1,5 +1,5 @@
 // What happens in a cluster by itself, for people who read of it later: elections, nodes and links
-// that fail and come back, disks that hang.
+// that fail and come back, disks that hang or are slow.
 #pragma once
 
 #include <map>
@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "env/transport.h"
 #include "meta/reports.h"
+#include "meta/slow_disks.h"
 #include "ring/cluster_map.h"
 
 namespace ringfort::meta {
@@ -22,7 +23,8 @@ class Chronicle {
   /// What has happened since the last call, a line each; a few lines at most. `since`: as for
   /// Reconcile.
   std::vector<std::string> Look(const ring::ClusterMap& map, const Reports& reports,
-                                MonotonicTime since, MonotonicTime now);
+                                const SlowDisks& slow_disks, MonotonicTime since,
+                                MonotonicTime now);
 
  private:
   /// Of something that a node counts.
@@ -49,11 +51,13 @@ class Chronicle {
   void LookAtNode(const ring::NodeInfo& node, const Reports& reports, MonotonicTime since,
                   MonotonicTime now);
   void LookAtDisk(NodeId id, Duration stalled, Node* node);
+  void LookAtSlowDisks(const SlowDisks& slow_disks);
   void LookAtClients(const LastNodeReport& news, MonotonicTime now, Node* node);
   void LookAtLinks(const ring::ClusterMap& map, const Reports& reports, MonotonicTime now);
   void LookAtPrimaries(const ring::ClusterMap& map, const Reports& reports);
 
   std::map<NodeId, Node> nodes_;
+  SlowDisks slow_disks_;
   std::map<ShardId, NodeId> primaries_;
   /// At the last look: since when reports were taken, and Reports::shard_reports().
   std::pair<MonotonicTime, std::uint64_t> heard_of_shards_;

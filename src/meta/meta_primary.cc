@@ -174,7 +174,8 @@ void MetaPrimary::LookAround() {
   const MonotonicTime now = services_.control->Now();
   if (looked_around_at_ != kNever && now - looked_around_at_ < kLookPause) return;
   looked_around_at_ = now;
-  for (const std::string& line : chronicle_.Look(state_->map, reports_, AskedSince(now), now)) {
+  for (const std::string& line :
+       chronicle_.Look(state_->map, reports_, steps_.slow_disks, AskedSince(now), now)) {
     services_.log_line("meta: " + line);
     // Where there is one list, what operators did stays longer without them.
     if (state_->map.feature_level >= features::kTwoEventLists && happened_.size() < kHappenedMax) {

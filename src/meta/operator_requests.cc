@@ -249,6 +249,11 @@ void MetaPrimary::RunTransfer(const std::string& who, const proto::TransferPrima
                          name + " cannot be led by " + Name(to) +
                              " now: it is down or lags (start it, or try again later)"));
   }
+  if (steps_.slow_disks.contains(to)) {
+    return answer(
+        Status(Code::kConditionFailed, name + " cannot be led by " + Name(to) +
+                                           " now: its disk is slow (see ringfortctl doctor)"));
+  }
   // Preferred from now on, or the next round would take it back.
   State next = *state_;
   std::vector<NodeId>& order =

@@ -75,7 +75,9 @@ class Round {
     NoteEpochs();
     NoteMisplaced();
     TakeMoves();
+    steps_.slow_disks = FindSlowDisks(state().map, reports_, options_.slow_sync, now_);
     PreferPrimaries();
+    RelieveSlowDisks();
     if (changed_) {
       CountVersion(before_, &*changed_);
       if (!(*changed_ == before_)) steps_.next = std::move(changed_);
@@ -161,8 +163,7 @@ class Round {
   // Of a node that is dead or stalled. Empty: it still has time [member.repair-after].
   [[nodiscard]] std::string WhyLost(NodeId node) const {
     const bool is_stalled = reports_.IsStalled(node, now_);
-    const Duration out_for = is_stalled ? std::min(reports_.Of(node)->log_stalled, now_ - since_)
-                                        : reports_.SinceHeard(node, since_, now_);
+    const Duration out_for = reports_.OutFor(node, since_, now_);
     if (out_for <= options_.repair_after) return "";
     return (is_stalled ? "has waited for the disk of its log for " : "was not heard of for ") +
            Seconds(out_for);
@@ -318,9 +319,38 @@ class Round {
       const NodeId preferred = state().map.PlaceOf(shard).front();
       if (news->primary == preferred || !moves_.MayLead(preferred, storage::DiskRoom::kEnough))
         continue;
-      if (!Contains(reports_.HealthyVoters(*news, now_), preferred)) continue;
-      moves_.Give(shard, *news, TransferTo{preferred});
+      if (Contains(QuickVoters(*news), preferred)) moves_.Give(shard, *news, TransferTo{preferred});
     }
+  }
+
+  // [liveness.slow-disk]
+  void RelieveSlowDisks() {
+    if (steps_.slow_disks.empty()) return;
+    std::set<ShardId> busy;
+    for (const Order& order : steps_.orders) busy.insert(order.shard);
+    for (const auto& [shard, progress] : steps_.moves) {
+      if (progress.begun) busy.insert(shard);  // A successor would begin its snapshot anew.
+    }
+    for (ShardId shard; shard <= state().map.meta_shard(); ++shard) {
+      const LastShardReport* news = LedNow(shard);
+      if (news == nullptr || !steps_.slow_disks.contains(news->primary)) continue;
+      if (news->changing || busy.contains(shard)) continue;
+      Nodes successors = QuickVoters(*news);
+      // Else each commit waits for a slow disk, whoever leads.
+      if (2 * successors.size() <= news->members.voters.size()) continue;
+      std::erase_if(successors, [&](NodeId node) {
+        return !Contains(state().map.TargetOf(shard), node) ||
+               !moves_.MayLead(node, storage::DiskRoom::kEnough);
+      });
+      if (successors.empty()) continue;
+      moves_.Give(shard, *news, TransferTo{successors[shard.value() % successors.size()]});
+    }
+  }
+
+  [[nodiscard]] Nodes QuickVoters(const LastShardReport& news) const {
+    Nodes voters = reports_.HealthyVoters(news, now_);
+    std::erase_if(voters, [this](NodeId node) { return steps_.slow_disks.contains(node); });
+    return voters;
   }
 
   void Event(std::string what) { steps_.events.push_back(std::move(what)); }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "meta/reports.h"
+#include "meta/slow_disks.h"
 #include "meta/state.h"
 
 namespace ringfort::meta {
@@ -26,6 +27,8 @@ struct ReconcilerOptions {
   std::uint64_t reserve_bytes = std::uint64_t{128} << 20;
   /// A node leads again once its process is up for so long.
   Duration settled_after = std::chrono::seconds(3);
+  /// A disk with quicker syncs is never slow; zero: none is [liveness.slow-disk].
+  Duration slow_sync = std::chrono::milliseconds(20);
 };
 
 /// What the members of a shard shall be.
@@ -67,6 +70,7 @@ struct Steps {
   std::optional<State> next;
   std::vector<std::string> events;
   std::map<ShardId, Progress> moves;
+  SlowDisks slow_disks;
 };
 
 /// The shards that are not as the map has them although they do not move: their members or their

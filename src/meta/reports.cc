@@ -85,6 +85,10 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
     node.stalled_at = now;
     node.ready = false;
   }
+  node.sync_times = {};
+  for (std::size_t ago = 0; const std::uint32_t mean : report.log_sync_us()) {
+    if (ago < kSyncSeconds) node.sync_times[ago++] = std::chrono::microseconds(mean);
+  }
   node.denied = report.denied();
   node.denied_last = OneLine(report.denied_last(), kReasonMax);
   node.tokens = report.tokens();
@@ -149,6 +153,11 @@ bool Reports::IsAlive(NodeId node, MonotonicTime now) const {
 
 bool Reports::IsStalled(NodeId node, MonotonicTime now) const {
   return IsAlive(node, now) && Of(node)->log_stalled > kDeadAfter;
+}
+
+Duration Reports::OutFor(NodeId node, MonotonicTime begin, MonotonicTime now) const {
+  return IsStalled(node, now) ? std::min(Of(node)->log_stalled, now - begin)
+                              : SinceHeard(node, begin, now);
 }
 
 Duration Reports::SinceHeard(NodeId node, MonotonicTime begin, MonotonicTime now) const {

@@ -1,6 +1,7 @@
 // What nodes have told the meta group's primary of themselves and of the shards that they lead.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -21,6 +22,8 @@ namespace ringfort::meta {
 
 /// Some heartbeats may be lost before a node counts as dead.
 inline constexpr Duration kDeadAfter = std::chrono::seconds(3);
+/// A report tells of the syncs of so many seconds.
+inline constexpr std::size_t kSyncSeconds = 32;
 
 struct LastNodeReport {
   env::PeerIdentity identity;
@@ -45,6 +48,8 @@ struct LastNodeReport {
   Duration log_stalled{0};
   /// When this process last reported more than kDeadAfter of that.
   MonotonicTime stalled_at = kNever;
+  /// The mean time of its log's syncs in each second, the newest first; zero: none ended then.
+  std::array<Duration, kSyncSeconds> sync_times{};
   /// Clients' requests that it has refused since it started, and why the last one.
   std::uint64_t denied = 0;
   std::string denied_last;
@@ -122,6 +127,8 @@ class Reports {
   [[nodiscard]] Duration SinceHeard(NodeId node, MonotonicTime begin, MonotonicTime now) const;
   /// It is alive, and its log has waited for the disk for longer than kDeadAfter.
   [[nodiscard]] bool IsStalled(NodeId node, MonotonicTime now) const;
+  /// For how long it is stalled, or else silent, but not for longer than since `begin`.
+  [[nodiscard]] Duration OutFor(NodeId node, MonotonicTime begin, MonotonicTime now) const;
   /// The voters on nodes that are alive, and are the primary or caught up.
   [[nodiscard]] std::vector<NodeId> HealthyVoters(const LastShardReport& news,
                                                   MonotonicTime now) const;

@@ -59,12 +59,12 @@ void FillNode(const ring::NodeInfo& node, const Reports& reports, const Holdings
   out->set_state(static_cast<proto::NodeState>(node.state));
   if (node.state == ring::NodeState::kRemoved) return;  // What was heard of it before is no more.
   out->set_alive(reports.IsAlive(node.id, now));
-  const Duration silent = reports.SinceHeard(node.id, since, now);
-  out->set_since_heard_ms(Milliseconds(silent));
+  out->set_since_heard_ms(Milliseconds(reports.SinceHeard(node.id, since, now)));
   const bool repaired =
       node.state == ring::NodeState::kActive || node.state == ring::NodeState::kDraining;
-  if (!out->alive() && !node.lost && repaired) {
-    out->set_repair_in_ms(Milliseconds(repair_after - silent));
+  const bool is_stalled = reports.IsStalled(node.id, now);
+  if ((!out->alive() || is_stalled) && !node.lost && repaired) {
+    out->set_repair_in_ms(Milliseconds(repair_after - reports.OutFor(node.id, since, now)));
   }
   out->set_replicas_planned(holdings.replicas_planned);
   out->set_primaries(holdings.primaries);
@@ -78,6 +78,7 @@ void FillNode(const ring::NodeInfo& node, const Reports& reports, const Holdings
   out->set_disk_free_bytes(news->disk_free_bytes);
   out->set_disk_room(static_cast<std::uint32_t>(news->room));
   out->set_shutting_down(news->shutting_down);
+  if (is_stalled) out->set_log_stalled_ms(Milliseconds(news->log_stalled));
   out->set_ready(news->ready);
   out->set_map_version(news->map_version.value());
   out->set_clock_ahead_ms(news->clock_ahead_ms);
@@ -201,8 +202,12 @@ void FillState(const State& state, const Reports& reports, const Steps& steps, N
   const std::map<NodeId, Holdings> holdings = CountHoldings(map, reports);
   for (const ring::NodeInfo& node : map.nodes) {
     const auto held = holdings.find(node.id);
+    proto::NodeSummary* const summary = out->add_nodes();
     FillNode(node, reports, held == holdings.end() ? Holdings() : held->second, since, now,
-             repair_after, out->add_nodes());
+             repair_after, summary);
+    if (const auto slow = steps.slow_disks.find(node.id); slow != steps.slow_disks.end()) {
+      summary->set_slow_sync_ms(static_cast<std::uint32_t>(Milliseconds(slow->second)));
+    }
   }
   for (const bool begun : {true, false}) {
     for (const auto& [shard, move] : map.moves) {

@@ -136,7 +136,7 @@ void MetaContact::OnHeartbeat(const env::PeerIdentity& from,
   });
 }
 
-void MetaContact::Complete(proto::NodeReport* report) const {
+void MetaContact::Complete(proto::NodeReport* report) {
   report->set_map_version(node_.map->Get()->version.value());
   report->set_disk_room(static_cast<std::uint32_t>(node_.disk->room()));
   report->set_disk_free_bytes(node_.disk->free_bytes());
@@ -147,6 +147,8 @@ void MetaContact::Complete(proto::NodeReport* report) const {
   const auto stalled =
       std::chrono::duration_cast<std::chrono::milliseconds>(node_.services->log->stalled_for());
   report->set_log_stalled_ms(static_cast<std::uint32_t>(stalled.count()));
+  syncs_.Look(node_.services->log->syncs(), control()->Now());
+  for (const std::uint32_t mean : syncs_.mean_us()) report->add_log_sync_us(mean);
   report->set_denied(node_.denials->total());
   report->set_denied_last(node_.denials->last());
   report->set_tokens(node_.tokens->total());

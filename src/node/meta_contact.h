@@ -18,6 +18,7 @@
 #include "node/replicas.h"
 #include "node/reporter.h"
 #include "node/services.h"
+#include "node/sync_history.h"
 #include "replica/replica.h"
 #include "ringfort/meta.pb.h"
 #include "ringfort/peer.pb.h"
@@ -73,7 +74,7 @@ class MetaContact {
   void Submit(proto::Request request, meta::MetaPrimary::OnReply then);
   /// To a node, this one among them.
   void SendOrHear(NodeId to, const proto::PeerMessage& message);
-  void Complete(proto::NodeReport* report) const;
+  void Complete(proto::NodeReport* report);
   /// Whether what a report says of shards can be true.
   bool IsCredible(NodeId from, const proto::NodeReport& report);
   [[nodiscard]] env::Loop* control() const { return node_.services->loops.front(); }
@@ -81,6 +82,7 @@ class MetaContact {
   const Node node_;
   meta::MetaPrimary primary_;
   Reporter reporter_;
+  SyncHistory syncs_;
   /// Who leads, by the newest heartbeat.
   Term term_;
   NodeId leader_;

@@ -49,6 +49,7 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   options.log_compactor.log_bytes_max = flags_.log_bytes;
   options.snapshot_bytes_per_second = flags_.snapshot_bytes_per_second;
   options.meta.reconciler.repair_after = flags_.repair_after;
+  options.meta.reconciler.slow_sync = flags_.slow_sync;
   options.address = address_;
   options.protection = trust_.protection();
   return options;
@@ -304,7 +305,7 @@ std::vector<std::pair<std::string, std::uint64_t>> Server::Counters() const {
   counters.emplace_back("trace_spans_dropped", exporter_ == nullptr ? 0 : exporter_->dropped());
   const wal::Wal::Written written = log_->written();
   counters.emplace_back("log_entries", written.entries);
-  counters.emplace_back("log_syncs", written.syncs.count());
+  counters.emplace_back("log_syncs", log_->syncs().count());
   counters.emplace_back("cpu_us", std::clock());  // POSIX has it in microseconds.
   AddTrustCounters(&counters);
   counters.emplace_back("log_lines_dropped", services_.dropped_log_lines());

@@ -115,6 +115,9 @@ DEFINE_uint32(repair_after_s, 300,
               "a node that is dead for so long, in seconds, or whose log hangs as long, is "
               "replaced: others take its copies "
               "over. At least 5");
+DEFINE_uint32(slow_sync_ms, 20,
+              "others lead the shards of a node whose log takes so many milliseconds for a sync, "
+              "and four times as long as most nodes'. 0: never. Give all nodes the same");
 DEFINE_uint32(stop_timeout_s, 30,
               "how long a polite stop waits for other nodes to take over, in seconds");
 DEFINE_uint32(
@@ -308,6 +311,7 @@ Status CheckRanges() {
            Range{"weight", FLAGS_weight, 1, ring::kWeightMax},
            Range{"join_timeout_s", FLAGS_join_timeout_s, 1, 3600},
            Range{"repair_after_s", FLAGS_repair_after_s, 5, 1U << 30},
+           Range{"slow_sync_ms", FLAGS_slow_sync_ms, 0, 1000},
            Range{"stop_timeout_s", FLAGS_stop_timeout_s, 0, 3600},
            Range{"memory_mb", FLAGS_memory_mb == 0 ? 128 : FLAGS_memory_mb, 128, 1U << 24},
            Range{"nodes_on_machine", FLAGS_nodes_on_machine, 1, 1000},
@@ -443,6 +447,7 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   flags.weight = FLAGS_weight;
   flags.join_timeout = std::chrono::seconds(FLAGS_join_timeout_s);
   flags.repair_after = std::chrono::seconds(FLAGS_repair_after_s);
+  flags.slow_sync = std::chrono::milliseconds(FLAGS_slow_sync_ms);
   flags.node = NodeId(FLAGS_node);
   flags.data_dir = FLAGS_data_dir;
   flags.start_empty = FLAGS_start_empty;

@@ -50,6 +50,7 @@ struct ServerFlags {
   std::uint32_t weight = 1;
   std::chrono::milliseconds join_timeout{60'000};
   std::chrono::milliseconds repair_after{300'000};
+  std::chrono::milliseconds slow_sync{20};
   NodeId node;
   std::string data_dir;
   /// The node gives up what it holds, where that is absent, damaged or an old copy.

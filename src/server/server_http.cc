@@ -92,7 +92,7 @@ void Server::OpenTraces() {
 
 void Server::AddLoadPoint() {
   std::vector<monitor::StepFigures> steps = steps_.Read();
-  steps.push_back({"log", "sync", log_->written().syncs});
+  steps.push_back({"log", "sync", log_->syncs()});
   steps.push_back({"loop", "wait", loop_delay_->Read()});
   load_history_.Add({meter_.Read(), std::move(steps)});
   compaction_behind_bytes_ = shards_->PendingCompactionBytes();
@@ -111,7 +111,7 @@ monitor::Figures Server::Figures() const {
   for (const ShardId shard : log_->usage().oldest) log_holders.push_back(shard.value());
   return {.requests = meter_.Read(),
           .steps = steps_.Read(),
-          .log_syncs = written.syncs,
+          .log_syncs = log_->syncs(),
           .log_entries = written.entries,
           .log_bytes_written = written.bytes,
           .loop_delays = loop_delay_->Read(),

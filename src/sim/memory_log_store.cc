@@ -61,6 +61,7 @@ void MemoryLogStore::BeginWrite() {
 void MemoryLogStore::FinishWrite() {
   const std::unique_ptr<Batch> batch = std::move(in_flight_);
   if (failure_.ok() && !batch->written) Apply(batch.get());
+  if (batch->sync) syncs_.Count(options_.now() - in_flight_since_);
   if (!queue_.empty()) BeginWrite();
   const std::weak_ptr<bool> process = process_;
   const Status outcome = failure_;

@@ -54,6 +54,7 @@ class MemoryLogStore final : public storage::LogStore {
   [[nodiscard]] Usage usage() const override;
   [[nodiscard]] std::vector<ShardId> HoldersBeyond(std::size_t bytes) const override;
   [[nodiscard]] Duration stalled_for() const override;
+  [[nodiscard]] DurationHistogram::Counts syncs() const override { return syncs_.Read(); }
 
   /// The process or the machine stops. No `done` of before is called any more. Then TakeRecovery
   /// shows what the disk kept.
@@ -150,6 +151,7 @@ class MemoryLogStore final : public storage::LogStore {
   Chores chores_;
   std::unique_ptr<Batch> in_flight_;
   MonotonicTime in_flight_since_ = kNever;
+  DurationHistogram syncs_;
   std::uint64_t next_batch_ = 1;
   std::size_t relocated_bytes_ = 0;
   /// What was written to each segment, in bytes of entries.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/duration_histogram.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "raft/types.h"
@@ -122,6 +123,8 @@ class LogStore {
 
   /// How long the write or sync in flight has been going on; zero when none is. For liveness.
   [[nodiscard]] virtual Duration stalled_for() const = 0;
+  /// How long the synced writes have taken, since the log was opened or longer.
+  [[nodiscard]] virtual DurationHistogram::Counts syncs() const = 0;
 };
 
 }  // namespace ringfort::storage

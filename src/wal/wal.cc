@@ -301,8 +301,7 @@ Duration Wal::stalled_for() const {
 }
 
 Wal::Written Wal::written() const {
-  return {.syncs = syncs_.Read(),
-          .entries = entries_written_.load(std::memory_order_relaxed),
+  return {.entries = entries_written_.load(std::memory_order_relaxed),
           .bytes = bytes_written_.load(std::memory_order_relaxed)};
 }
 

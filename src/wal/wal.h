@@ -83,11 +83,10 @@ class Wal final : public storage::LogStore {
   [[nodiscard]] Usage usage() const override;
   [[nodiscard]] std::vector<ShardId> HoldersBeyond(std::size_t bytes) const override;
   [[nodiscard]] Duration stalled_for() const override;
+  [[nodiscard]] DurationHistogram::Counts syncs() const override { return syncs_.Read(); }
 
   /// Since it was opened.
   struct Written {
-    /// Batches that were written and synced.
-    DurationHistogram::Counts syncs;
     std::uint64_t entries = 0;
     /// Of records, without the log's own framing.
     std::uint64_t bytes = 0;

@@ -1081,6 +1081,19 @@ std::vector<Sample> SessionGrace() {
   return {EnvelopeOf("open_session", command)};
 }
 
+std::vector<Sample> BadDisks() {
+  std::vector<Sample> samples;
+  proto::PeerMessage peer;
+  for (const std::uint32_t mean : {100'000, 0, 300})
+    peer.mutable_node_report()->add_log_sync_us(mean);
+  Add(&samples, "peer/node_report/syncs", peer);
+  proto::NodeSummary node;
+  node.set_log_stalled_ms(4000);
+  node.set_slow_sync_ms(100);
+  Add(&samples, "meta/node_summary/disk", node);
+  return samples;
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
@@ -1090,7 +1103,8 @@ std::vector<Release> Releases() {
           {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
           {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()},
           {"0.8.0", SaltedSegments()},     {"0.9.0", Envelopes()},
-          {"0.9.1", ApplyBacklog()},       {"0.10.0", SessionGrace()}};
+          {"0.9.1", ApplyBacklog()},       {"0.10.0", SessionGrace()},
+          {"0.11.0", BadDisks()}};
 }
 
 std::vector<Sample> LevelOne() {

@@ -102,6 +102,35 @@ TEST_F(FaultyDisk, ThatStallsLeadsNothing) {
   Account();
 }
 
+// [liveness.slow-disk]
+TEST_F(FaultyDisk, ThatIsSlowHandsItsShardsOver) {
+  chaos::Machine own((scratch_.path() / "own").string());
+  cluster_.Kill(2);
+  cluster_.RunUnder(own.RunWith(RINGFORT_MACHINE_SHIM));
+  cluster_.Start(2);
+  StartWriters(4, seconds(120));
+  Client admin = cluster_.Connect(seconds(20));
+  const auto is_soon = [&](const auto& holds) {
+    return Eventually(seconds(60), [&] {
+      const auto state = admin.ClusterState();
+      return state.ok() && holds(state->nodes.at(1));
+    });
+  };
+  ASSERT_TRUE(is_soon(
+      [](const auto& node) { return node.ready && node.primaries == node.primaries_planned; }));
+  own.SlowSyncs(milliseconds(150));
+  ASSERT_TRUE(is_soon([&](const auto& node) {
+    return node.slow_sync >= milliseconds(20) && ServedWithout(admin, 2);
+  }));
+  EXPECT_TRUE(Eventually(seconds(20), [&] {
+    return admin.TransferPrimary(0, 2).message().find("its disk is slow") != std::string::npos;
+  }));
+  own.MendDisk();
+  StopWriters();
+  ASSERT_TRUE(Eventually(seconds(30), [this] { return CaughtUp(); }));
+  Account();
+}
+
 TEST_F(FaultyDisk, ThatFailsASyncStopsTheNode) {
   StartWriters(4, seconds(120));
   Client admin = cluster_.Connect();

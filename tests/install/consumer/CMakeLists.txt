@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 
-find_package(ringfort 0.10 REQUIRED)
+find_package(ringfort 0.11 REQUIRED)
 
 add_executable(consumer consumer.cc)
 target_link_libraries(consumer PRIVATE ringfort::client)

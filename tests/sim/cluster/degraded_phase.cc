@@ -18,6 +18,20 @@ void World::DegradedPhase() {
     ProveEveryShard();
     AwaitEqualReplicas();  // Who still waits for a snapshot would be one more fault.
   }
+  if (options_.nodes >= 3) ProveSlowDisk();
+}
+
+// [liveness.slow-disk]
+void World::ProveSlowDisk() {
+  constexpr Duration kSync = 200ms;
+  nodes_[random_.Below(options_.nodes)]->SetDisk(kSync, kSync + 10ms);
+  for (int round = 0; round < 20; ++round) {
+    const MonotonicTime begin = events_.now();
+    ProveEveryShard();
+    if (events_.now() - begin < kSync) return;
+    events_.RunUntil(events_.now() + 300ms);
+  }
+  Complain("liveness", "writes go on waiting for one slow disk");
 }
 
 // [liveness.stalled-apply]

@@ -102,6 +102,7 @@ class World {
   void DegradedPhase();
   void ProveStalledStore();
   void ProveExhaustedDisks();
+  void ProveSlowDisk();
   /// To each shard and to the cluster map. It waits for no answer.
   void WriteEverywhere();
   /// All nodes of the cluster run, and every shard has all of its voters and no other replica.

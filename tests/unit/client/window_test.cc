@@ -3,6 +3,8 @@
 
 #include <gmock/gmock.h>
 
+#include <array>
+
 #include "tests/unit/client/client_fixture.h"
 
 namespace ringfort::client {
@@ -62,6 +64,36 @@ TEST_F(WindowTest, AWriteThatWaitsForTheSyncBeforeItsOwnIsNotTakenForAQueue) {
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_most);
   for (int i = 0; i < 32; ++i) Round(100, 690ms, Window::Way::kLog);
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_least);
+}
+
+TEST_F(WindowTest, WritesThatGetQuickerAsItShrinksHaveStoodInAQueue) {
+  Round(100, 1ms, Window::Way::kLog);
+  for (Duration took = 590ms; took > 110ms; took = took * 7 / 10) {
+    now_ += 1ms;
+    Round(100, took, Window::Way::kLog);
+  }
+  EXPECT_LT(Round(100, 1ms), tuning_.requests_first / 2);
+}
+
+// 50 clients like this one share a node. Their narrowest windows alone make a queue of 160 ms.
+TEST_F(WindowTest, TheQueueOfManyClientsIsNotTakenForASlowDiskForLong) {
+  tuning_.requests_first = tuning_.requests_least;
+  window_ = Window(tuning_);
+  window_.Quick(100, Flow::kWrites, now_, now_, Window::Way::kLog);
+  std::size_t sent = tuning_.requests_least;
+  for (const MonotonicTime end = now_ + 15s; now_ < end; now_ += 1ms) {
+    sent = Round(100, static_cast<int>(sent) * 2500us, Window::Way::kLog);
+  }
+  EXPECT_EQ(sent, tuning_.requests_least);
+}
+
+TEST_F(WindowTest, SlowWritesAreExpectedOnlyForAWhile) {
+  Round(100, 1ms, Window::Way::kLog);
+  for (int i = 0; i < 30; ++i) Round(100, 200ms, Window::Way::kLog);
+  EXPECT_EQ(Round(100, 1ms, Window::Way::kLog), tuning_.requests_most);
+  now_ += 30s;
+  Round(100, 200ms, Window::Way::kLog);
+  EXPECT_LT(Round(100, 1ms), tuning_.requests_most);
 }
 
 TEST_F(WindowTest, ASlowWriteOfLongAgoDelaysNoFailover) {
@@ -170,6 +202,50 @@ TEST_F(BusyNode, WritesThatAreSlowByThemselvesAreNotTakenForAQueue) {
   for (int i = 0; i < 2000; ++i) puts.push_back(Put(KeyIn(0), value, {.timeout = 60s}));
   for (const auto& put : puts) ASSERT_TRUE(Wait(put).ok());
   EXPECT_LT(loop_.Now() - start, 3s);
+}
+
+TEST_F(BusyNode, EachAnswerWidensTheWindowWhileCallsWait) {
+  cluster_.service_time = [](std::uint32_t, const proto::Request&) { return Duration(50ms); };
+  const std::string key = KeyIn(0);
+  const MonotonicTime start = loop_.Now();
+  Handle<Result<Found>> last;
+  for (std::size_t i = 0; i < (1 + 2 + 4) * tuning_.window.requests_first; ++i) last = Get(key);
+  Await(last);
+  EXPECT_LT(loop_.Now() - start, 4 * 50ms);
+}
+
+/// Each sync has begun to take so many milliseconds for shard 0. Its node leads shard 1, too.
+class SlowSyncs : public ClientFixture, public testing::WithParamInterface<int> {
+ protected:
+  /// 2,000 puts a second for 10 s, to so many shards. Expects each to be sent once, and stored.
+  void PutSteadily(std::uint32_t shards) {
+    cluster_.SetPrimaries(1);
+    const std::array keys{KeyIn(0), KeyIn(1)};
+    for (const std::string& key : keys) Await(Put(key, "v"));
+    cluster_.arrivals.clear();
+    const Duration sync = std::chrono::milliseconds(GetParam());
+    cluster_.service_time = [this, sync](std::uint32_t, const proto::Request& request) {
+      const MonotonicTime now = loop_.Now();
+      return request.shard() == 0 ? NextMultiple(now, sync) + sync - now : Duration(0);
+    };
+    std::vector<Handle<Result<Version>>> puts;
+    for (std::uint32_t i = 0; i < 20'000; ++i) {
+      puts.push_back(Put(keys.at(i % shards), "v", {.timeout = 4s}));
+      loop_.RunFor(500us);
+    }
+    EXPECT_EQ(std::ranges::count_if(puts, [this](const auto& put) { return !Wait(put).ok(); }), 0);
+    EXPECT_EQ(cluster_.CountArrivals(IsWrite), puts.size());
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Milliseconds, SlowSyncs, testing::Values(100, 140));
+
+// The run: the window fell to its least, and most puts ended in the client's own queue.
+TEST_P(SlowSyncs, OfANodeCostNoThroughput) {
+  PutSteadily(1);
+}
+
+TEST_P(SlowSyncs, OfOneShardCostNoThroughput) {
+  PutSteadily(2);
 }
 
 // Each half minute the shortest time is one that has waited in the queue of the half minute before.

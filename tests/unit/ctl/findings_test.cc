@@ -474,6 +474,14 @@ TEST(Findings, OldMapsAndWrongClocks) {
   EXPECT_TRUE(clocks.Diagnosed().empty());
 }
 
+TEST(Findings, ADiskThatIsSlowOrHangs) {
+  Sample sample;
+  sample.state.nodes[1].slow_sync = milliseconds(80);
+  ExpectOne(sample, Severity::kWarning, "the disk of node 2 is slow", "took 80 ms");
+  sample.state.nodes[1].log_stalled = seconds(70);
+  ExpectOne(sample, Severity::kWarning, "the disk of node 2 hangs", "for 1m10s; no other node can");
+}
+
 TEST(Findings, FewerNodesThanReplicas) {
   Sample sample;
   sample.state.nodes[2].node.state = NodeState::kJoining;

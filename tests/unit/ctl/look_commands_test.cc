@@ -32,6 +32,13 @@ class LookCommands : public SampleCluster {
   }
 };
 
+TEST_F(LookCommands, NodesNamesADiskThatHangsAsTheCause) {
+  State().nodes[1].ready = false;
+  State().nodes[1].log_stalled = std::chrono::seconds(4);
+  EXPECT_THAT(Ctl({"nodes"}).out, HasSubstr("its log has waited for its disk for 4.0 s; "));
+  EXPECT_EQ(Json::parse(Ctl({"nodes", "--format=json"}).out)["nodes"][1]["log_stalled_ms"], 4000);
+}
+
 TEST_F(LookCommands, NodesListsAllWithWhatTheyShallHold) {
   State().nodes[1].replicas = 2;
   State().nodes[2].alive = false;

@@ -128,6 +128,14 @@ TEST(WaitGoal, ADeadNodeNeedNotSayItselfThatItIsEmpty) {
   EXPECT_EQ(Emptied(9).missing(state), "") << "it is no member";
 }
 
+TEST(WaitGoal, ADrainDoesNotWaitForADiskThatHangs) {
+  ClusterStateView state = survey::SampleState();
+  state.nodes[2].replicas_planned = 0;
+  state.nodes[2].log_stalled = std::chrono::seconds(4);
+  EXPECT_EQ(Emptied(3).missing(state), "");
+  EXPECT_EQ(Settled(3).missing(state), "the disk of node 3 hangs (look at it)");
+}
+
 TEST(WaitGoal, ADrainSaysWhichDeadNodeKeepsItsReplicasFromBeingDestroyed) {
   ClusterStateView state = survey::SampleState();
   state.nodes[2].node.state = NodeState::kDraining;

@@ -35,7 +35,7 @@ class ChronicleTest : public testing::Test {
     for (const MonotonicTime end = now_ + time; now_ < end;) {
       now_ += 1s;
       for (const auto& [node, boot] : boots_) Report(node, boot);
-      for (std::string& line : chronicle_.Look(map_, *reports_, since_, now_)) {
+      for (std::string& line : chronicle_.Look(map_, *reports_, slow_disks_, since_, now_)) {
         lines.push_back(std::move(line));
       }
     }
@@ -72,6 +72,7 @@ class ChronicleTest : public testing::Test {
   /// Whose log waits for the disk, and who does not hear node 3; 0: nobody.
   std::uint32_t stalled_ = 0;
   std::uint32_t deaf_ = 0;
+  SlowDisks slow_disks_;
   /// By node 1.
   std::uint64_t denied_ = 0;
   Chronicle chronicle_;
@@ -137,6 +138,14 @@ TEST_F(ChronicleTest, LinksAndDisksThatFailAndComeBack) {
   deaf_ = stalled_ = 0;
   EXPECT_THAT(Pass(4s), ElementsAre("the disk of node 2 writes again, after more than 1.2 s",
                                     "node 1 and node 3 hear each other again, after 4.0 s"));
+}
+
+TEST_F(ChronicleTest, ASlowDiskIsToldOnce) {
+  Pass(10s);
+  slow_disks_[NodeId(2)] = 80ms;
+  EXPECT_THAT(Pass(5s), ElementsAre("the disk of node 2 is slow: a sync of its log takes 80 ms"));
+  slow_disks_.clear();
+  EXPECT_THAT(Pass(5s), ElementsAre("the disk of node 2 no longer counts as slow"));
 }
 
 }  // namespace

@@ -101,6 +101,7 @@ void PretendCluster::Report(NodeId id) {
   report.set_sequence(++node.sequence);
   report.set_ready(true);
   report.set_log_stalled_ms(node.log_stalled_ms);
+  for (const std::uint32_t mean : node.log_sync_ms) report.add_log_sync_us(1000 * mean);
   report.set_disk_free_bytes(std::uint64_t{1} << 40);
   report.set_replicas(ReplicasOn(id) + node.stale_replicas);
   report.set_disk_room(static_cast<std::uint32_t>(node.room));

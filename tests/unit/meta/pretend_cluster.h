@@ -31,6 +31,8 @@ class PretendCluster {
     std::uint32_t stale_replicas = 0;
     std::set<ShardId> voids = {};
     std::uint32_t log_stalled_ms = 0;
+    /// By the second, the newest first.
+    std::vector<std::uint32_t> log_sync_ms = {};
   };
   struct Shard {
     raft::Members members;

@@ -267,6 +267,15 @@ TEST_F(ReconcilerTest, ANodeWhoseLogHangsIsReplacedLikeADeadOne) {
   ExpectNothingWrong(cluster);
 }
 
+TEST_F(ReconcilerTest, ANodeWhoseLogHangsIsRemovedWithTheReplicasThatItCannotDestroy) {
+  PretendCluster cluster(4, 16, 3, 1);
+  cluster.nodes[NodeId(4)].log_stalled_ms = 60'000;
+  cluster.nodes[NodeId(4)].stale_replicas = 1;
+  ASSERT_TRUE(cluster.Change(proto::ChangeNode::REMOVE, NodeId(4)).ok());
+  Run(&cluster, std::chrono::seconds(60));
+  EXPECT_EQ(Node(cluster, NodeId(4)).state, ring::NodeState::kRemoved);
+}
+
 TEST_F(ReconcilerTest, ADeadNodeKeepsItsPlaceWhereNobodyCanTakeIt) {
   PretendCluster cluster(3, 8, 3, 1);
   cluster.Kill(NodeId(3));

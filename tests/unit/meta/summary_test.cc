@@ -77,5 +77,16 @@ TEST(SummaryTest, ACancelSaysWhatItTookBackAndWhatItLeavesAlone) {
   EXPECT_EQ(plan.transfers(), 0U);
 }
 
+TEST(SummaryTest, OfANodeWhoseLogHangsTheTimeToItsRepairIsTold) {
+  PretendCluster cluster(4, 8, 3, 1);
+  cluster.nodes[NodeId(3)].log_stalled_ms = 2000;
+  cluster.nodes[NodeId(4)].log_stalled_ms = 4000;
+  while (cluster.now < cluster.since + std::chrono::seconds(5)) cluster.Step();
+  const proto::ClusterState state = StateOf(cluster);
+  EXPECT_EQ(state.nodes(2).log_stalled_ms(), 0U);
+  EXPECT_EQ(state.nodes(3).log_stalled_ms(), 4000U);
+  EXPECT_EQ(state.nodes(3).repair_in_ms(), 26'000U);
+}
+
 }  // namespace
 }  // namespace ringfort::meta

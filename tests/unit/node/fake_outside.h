@@ -168,6 +168,7 @@ class ScriptedLog final : public storage::LogStore {
     if (when_asked) when_asked();
     return stalled_now;
   }
+  [[nodiscard]] DurationHistogram::Counts syncs() const override { return {}; }
 
   Usage usage_now;
   std::vector<ShardId> holders_beyond;

@@ -10,6 +10,7 @@
 #include "tools/cli/numbers.h"
 #include "tools/ctl/output/cluster_text.h"
 #include "tools/ctl/output/progress.h"
+#include "tools/ctl/output/repair_text.h"
 #include "tools/survey/survey.h"
 
 namespace ringfort::ctl {
@@ -124,8 +125,9 @@ WaitGoal Emptied(std::uint32_t node) {
             const NodeSummaryView* found = FindNode(state, node);
             if (found == nullptr || found->node.state == NodeState::kRemoved) return "";
             const std::size_t moves = MovesOf(state, node);
+            const bool can_delete = found->alive && !IsStalled(*found);
             const std::uint32_t held =
-                std::max(found->replicas_planned, found->alive ? found->replicas : 0);
+                std::max(found->replicas_planned, can_delete ? found->replicas : 0);
             if (held == 0 && moves == 0) return "";
             return NodeName(node) + " still holds " + Plural(held, "replica") + ", and " +
                    Plural(moves, "move") + " to or from it " + (moves == 1 ? "is" : "are") +
@@ -154,6 +156,7 @@ WaitGoal Settled(std::uint32_t node) {
               return NodeName(node) + " has not joined yet (start it)";
             }
             if (!found->alive) return NodeName(node) + " is dead (start it)";
+            if (IsStalled(*found)) return "the disk of " + NodeName(node) + " hangs (look at it)";
             if (found->node.state != NodeState::kActive) {
               return NodeName(node) + " is " + StateName(found->node.state);
             }

@@ -31,6 +31,7 @@ std::string NoteOn(const ClusterStateView& state, const NodeSummaryView& node) {
   if (node.disk_room != DiskRoom::kEnough) {
     return "its disk is " + RoomName(node.disk_room) + " (free space on it)";
   }
+  if (std::string disk = BadDiskText(state, node); !disk.empty()) return disk;
   if (!node.ready) return "some of its replicas have not caught up";
   return "";
 }

@@ -54,6 +54,7 @@ class Diagnosis {
     AddAll(ReplicaFindings(survey_, /*meta_serves=*/state_ != nullptr));
     Versions();
     if (state_ != nullptr) {
+      BadDisks();
       AddAll(MoveFindings(*state_));
       Members();
       Lags();
@@ -127,6 +128,26 @@ class Diagnosis {
           cli::BytesText(status.disk_free_bytes) + " are free, and it refuses " +
               (status.disk_room == DiskRoom::kFull ? "puts" : "all writes"),
           HowToMakeRoom(status.disk_room));
+    }
+  }
+
+  void BadDisks() {
+    for (const NodeSummaryView& node : state_->nodes) {
+      std::string why = BadDiskText(*state_, node);
+      if (why.empty()) continue;
+      const std::string disk = "the disk of " + NodeName(node.node.id);
+      const std::string slow = disk + " is slow";
+      // What the node's own figures show says less.
+      std::erase_if(findings_, [&](const Finding& finding) { return finding.what == slow; });
+      if (IsStalled(node)) {
+        Add(Severity::kWarning, disk + " hangs", std::move(why),
+            "look at the kernel's log there; if it is lost for good: ringfortctl node remove " +
+                std::to_string(node.node.id));
+      } else {
+        Add(Severity::kWarning, slow, std::move(why),
+            "see in ringfortctl top whether it has far more writes, and what else uses that disk; "
+            "else replace the disk");
+      }
     }
   }
 

@@ -152,6 +152,8 @@ Json NodeSummaryJson(const NodeSummaryView& node) {
           {"alive", node.alive},
           {"since_heard_ms", node.since_heard.count()},
           {"repair_in_ms", node.repair_in.count()},
+          {"log_stalled_ms", node.log_stalled.count()},
+          {"slow_sync_ms", node.slow_sync.count()},
           {"shutting_down", node.shutting_down},
           {"ready", node.ready},
           {"replicas", node.replicas},

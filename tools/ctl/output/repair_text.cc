@@ -21,7 +21,7 @@ bool CanBeTaken(const ClusterStateView& state, std::uint32_t node) {
   return std::any_of(state.shards.begin(), state.shards.end(), [&](const ShardSummaryView& shard) {
     return Contains(shard.replicas, node) &&
            std::any_of(state.nodes.begin(), state.nodes.end(), [&](const NodeSummaryView& other) {
-             return other.node.state == NodeState::kActive && other.alive &&
+             return other.node.state == NodeState::kActive && other.alive && !IsStalled(other) &&
                     !Contains(shard.replicas, other.node.id);
            });
   });
@@ -44,6 +44,17 @@ std::string RepairText(const ClusterStateView& state, const NodeSummaryView& nod
            " unless it comes back";
   }
   return replicas + are + " to be rebuilt on others, which has not begun";
+}
+
+std::string BadDiskText(const ClusterStateView& state, const NodeSummaryView& node) {
+  if (IsStalled(node)) {
+    const std::string repair = RepairText(state, node);
+    return "its log has waited for its disk for " + cli::DurationText(node.log_stalled) +
+           (repair.empty() ? "" : "; " + repair);
+  }
+  if (node.slow_sync.count() == 0) return "";
+  return "syncs of its log took " + std::to_string(node.slow_sync.count()) +
+         " ms, far longer than on most nodes; others lead where they can, until 30 s after that";
 }
 
 }  // namespace ringfort::ctl

@@ -1,0 +1,59 @@
+#include "meta/slow_disks.h"
+
+#include <algorithm>
+#include <span>
+#include <vector>
+
+namespace ringfort::meta {
+namespace {
+
+/// A disk is slow when, for so many seconds in a row, its syncs take so many times as long.
+constexpr std::size_t kSlowSeconds = 3;
+constexpr int kSlowTimes = 4;
+
+/// Of the kSlowSeconds that ended `ago`, and of `margin` more on each side.
+std::span<const Duration> SyncTimes(const LastNodeReport& node, std::size_t ago,
+                                    std::size_t margin) {
+  return std::span(node.sync_times)
+      .first(std::min(ago + kSlowSeconds + margin, kSyncSeconds))
+      .subspan(ago - std::min(ago, margin));
+}
+
+/// Whether more than half of the nodes that synced then were much quicker than `took`.
+bool WereMostQuicker(const std::vector<const LastNodeReport*>& nodes, Duration took,
+                     std::size_t ago) {
+  std::size_t synced = 0;
+  std::size_t quicker = 0;
+  for (const LastNodeReport* node : nodes) {
+    // The nodes' seconds do not begin together.
+    const Duration longest = std::ranges::max(SyncTimes(*node, ago, /*margin=*/1));
+    if (longest == Duration(0)) continue;
+    ++synced;
+    if (kSlowTimes * longest <= took) ++quicker;
+  }
+  return 2 * quicker > synced;
+}
+
+}  // namespace
+
+SlowDisks FindSlowDisks(const ring::ClusterMap& map, const Reports& reports, Duration least,
+                        MonotonicTime now) {
+  SlowDisks slow;
+  if (least == Duration(0)) return slow;
+  std::vector<const LastNodeReport*> alive;
+  for (const ring::NodeInfo& node : map.nodes) {
+    if (node.state == ring::NodeState::kRemoved) continue;
+    if (reports.IsAlive(node.id, now)) alive.push_back(reports.Of(node.id));
+  }
+  for (const LastNodeReport* node : alive) {
+    for (std::size_t ago = 0; ago + kSlowSeconds <= kSyncSeconds; ++ago) {
+      const Duration took = std::ranges::min(SyncTimes(*node, ago, /*margin=*/0));
+      if (took < least || !WereMostQuicker(alive, took, ago)) continue;
+      slow.emplace(node->identity.node, took);
+      break;
+    }
+  }
+  return slow;
+}
+
+}  // namespace ringfort::meta
