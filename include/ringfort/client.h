@@ -44,7 +44,7 @@
 //
 // Threads: a Client may be used from any number of threads at once. It owns one thread, which
 // sends, receives and runs the callbacks of Async calls, and blocks the signals that are sent to a
-// process. The library logs nothing and has no globals or flags. After fork(), a call in the child
+// process. The library logs nothing and needs no set-up or flags. After fork(), a call in the child
 // fails at once with kInvalidArgument: a child connects a client of its own.
 #pragma once
 

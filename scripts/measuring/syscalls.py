@@ -2,6 +2,7 @@
 
 import csv
 import json
+import platform
 import subprocess
 
 from .cluster import BIN, Output
@@ -11,7 +12,9 @@ EMPTY = "ret == -11"  # EAGAIN
 COLUMNS = {"sends": (("enter_sendto", "enter_sendmsg"), None),
            "receives": (("enter_recvfrom", "enter_recvmsg"), None),
            "empty_receives": (("exit_recvfrom", "exit_recvmsg"), EMPTY),
-           "syncs": (("enter_fdatasync", "enter_fsync"), None)}
+           "syncs": (("enter_fdatasync", "enter_fsync"), None),
+           "polls": (("enter_epoll_pwait", *(("enter_epoll_wait",) if platform.machine() == "x86_64" else ())), None),
+           "futexes": (("enter_futex",), None)}
 
 
 def Perf(file, *words):

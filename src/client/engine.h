@@ -21,6 +21,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -149,7 +150,7 @@ class Engine : private Sessions::Host {
 
   // replica_reads.cc
   /// Which of these replicas, all of them trusted, to ask.
-  Node* ChooseNearest(const std::vector<Node*>& candidates);
+  Node* ChooseNearest(std::span<Node* const> candidates);
   /// When the answer to what was sent just now is late; never where that is nobody's business.
   MonotonicTime HedgeAt(const Call& call);
   /// Asks another replica, too, if so many are allowed. The first answer counts.

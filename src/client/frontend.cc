@@ -124,8 +124,8 @@ void Frontend::Get(const Key& key, const GetOptions& options, Callback<Result<Fo
   if (!status.ok()) return callback(std::move(status));
   call->target = ReadTarget(options);
   call->request.set_shard(ShardOf(key.shard_key));
-  if (call->target == Call::Target::kPrimary && call->trace == nullptr) {
-    call->point = std::make_unique<wire::OwnedPointRequest>(PointGetOf(key));
+  if (call->trace == nullptr) {
+    call->point = std::make_unique<wire::OwnedPointRequest>(PointGetOf(key, options));
   } else {
     proto::Get* get = call->request.mutable_get();
     FillKey(key, get->add_keys());

@@ -271,15 +271,19 @@ void FillKey(const Key& key, proto::Key* out) {
   if (!key.sort_key.empty()) out->set_sort_key(key.sort_key);
 }
 
-wire::PointRequest PointGetOf(const Key& key) {
-  return {.shard = {}, .shard_key = key.shard_key, .sort_key = key.sort_key};
+wire::PointRequest PointGetOf(const Key& key, const GetOptions& options) {
+  return {.shard = {},
+          .shard_key = key.shard_key,
+          .sort_key = key.sort_key,
+          .consistency = ToProto(options.consistency, options.max_age),
+          .max_age_ms = options.max_age ? static_cast<std::uint32_t>(options.max_age->count()) : 0};
 }
 
 std::optional<wire::PointRequest> PointPutOf(const Key& key, std::string_view value,
                                              const PutOptions& options) {
   const bool says_more = options.if_absent || options.if_version || options.ttl || options.keep_ttl;
   if (says_more) return std::nullopt;
-  wire::PointRequest point = PointGetOf(key);
+  wire::PointRequest point{.shard = {}, .shard_key = key.shard_key, .sort_key = key.sort_key};
   point.put.emplace().value = value;
   return point;
 }
@@ -325,7 +329,8 @@ void FillBatch(const Batch& batch, proto::Request* request) {
   }
 }
 
-proto::Get::Consistency ToProto(Consistency consistency) {
+proto::Get::Consistency ToProto(Consistency consistency, const MaxAge& max_age) {
+  if (max_age) return proto::Get::BOUNDED;
   return consistency == Consistency::kAnyReplica ? proto::Get::ANY_REPLICA
                                                  : proto::Get::LINEARIZABLE;
 }

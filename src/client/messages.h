@@ -24,7 +24,7 @@ Result<std::size_t> CheckBatch(const Batch& batch);
 Status CheckScan(const ScanRange& range, const ScanOptions& options);
 
 /// With views of the key.
-wire::PointRequest PointGetOf(const Key& key);
+wire::PointRequest PointGetOf(const Key& key, const GetOptions& options);
 /// Likewise. None: the options say more than a point request can.
 std::optional<wire::PointRequest> PointPutOf(const Key& key, std::string_view value,
                                              const PutOptions& options);
@@ -36,11 +36,11 @@ void FillDelete(const Key& key, const DeleteOptions& options, proto::Request* re
 void FillBatch(const Batch& batch, proto::Request* request);
 /// `max_age` is in its bounds, and goes with no other consistency.
 Status CheckAge(const MaxAge& max_age, Consistency consistency);
-proto::Get::Consistency ToProto(Consistency consistency);
+proto::Get::Consistency ToProto(Consistency consistency, const MaxAge& max_age);
 /// From GetOptions or ScanOptions into a Get or Scan.
 template <typename Options, typename Read>
 void FillConsistency(const Options& options, Read* read) {
-  read->set_consistency(options.max_age ? proto::Get::BOUNDED : ToProto(options.consistency));
+  read->set_consistency(ToProto(options.consistency, options.max_age));
   if (options.max_age) read->set_max_age_ms(static_cast<std::uint64_t>(options.max_age->count()));
 }
 

@@ -23,7 +23,7 @@ Duration Cost(const Node& node) {
 // Of two at random the better one: so the reads spread, and nobody is asked by all clients at once
 // because it was quick a moment ago (Mitzenmacher, The Power of Two Choices in Randomized Load
 // Balancing, 2001, section 1).
-Node* Engine::ChooseNearest(const std::vector<Node*>& candidates) {
+Node* Engine::ChooseNearest(std::span<Node* const> candidates) {
   Node* const one = candidates[random_.Below(candidates.size())];
   if (candidates.size() == 1 || random_.OneIn(kAnyOneIn)) return one;
   Node* const other = candidates[random_.Below(candidates.size())];
@@ -60,6 +60,9 @@ void Engine::Hedge(Call* call) {
   auto hedge = std::make_unique<Call>();
   hedge->target = call->target;
   hedge->request = call->request;
+  if (const wire::PointRequest* point = call->point.get()) {
+    hedge->point = std::make_unique<wire::OwnedPointRequest>(*point);
+  }
   hedge->bytes = call->bytes;
   hedge->TakeTiming(*call);
   hedge->is_hedge = true;

@@ -33,6 +33,7 @@ class Loop : public Executor {
  public:
   /// As Post; but on this loop's thread the task runs at the end of the turn: after what has
   /// arrived, and before what was sent leaves. Tasks that are posted may overtake it, and it them.
+  /// From another thread it runs as if posted, and the turn may end right after it.
   virtual void Defer(Task task) { Post(std::move(task)); }
   /// As Post, for a task that gains from what is about to arrive. Where other threads wait for this
   /// processor they run first, for about 2 ms at most; else nothing is waited for. Later

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "net/notification.h"
 #include "wire/status_codec.h"
 
 namespace ringfort::net {
@@ -143,6 +144,7 @@ proto::Hello Channel::MakeHello() {
   const std::optional<auth::Identity>& shown = connection_->shown();
   if (options_.token == nullptr || !shown || shown->node() == NodeId()) return hello;
   token_asked_at_ = loop_->Now();
+  WakeBatch::Flush();  // What follows is the service's code.
   token_ = options_.token();
   hello.set_token(token_);
   return hello;
@@ -166,6 +168,7 @@ void Channel::OnOpen(const std::shared_ptr<Connection>& connection) {
 
 void Channel::OnFrames(std::span<const wire::Frame> frames) {
   const std::shared_ptr<Connection> connection = connection_;
+  const WakeBatch callers;
   for (const wire::Frame& frame : frames) {
     if (connection->closed()) return;
     if (frame.type == wire::FrameType::kResponse && state_ == State::kUp) {

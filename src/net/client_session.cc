@@ -205,6 +205,7 @@ bool ClientSession::TakeWaiting() {
 void ClientSession::HandOver() {
   if (batch_.empty() && points_.empty()) return;
   shared_->counters.requests.fetch_add(batch_.size() + points_.size(), std::memory_order_relaxed);
+  connection_->Cork();
   if (!batch_.empty()) shared_->hooks.requests->OnRequests(batch_);
   batch_.clear();
   if (!points_.empty()) shared_->hooks.requests->OnPoints({caller(), std::exchange(points_, {})});

@@ -157,6 +157,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Frames that wire::AppendFrame made.
   Sent SendEncoded(std::string_view frames);
 
+  /// Promises a Flush before this task ends: what is sent until then needs no end of the turn.
+  void Cork();
   /// Writes what was sent now, not at the end of the turn.
   void Flush() { StartWrite(); }
 
@@ -311,7 +313,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // With mutex_.
   Outbox outbox_;
   bool outbox_shut_ = false;
-  /// A flush is posted or a write is under way, which will see what is appended.
+  /// A flush is posted or promised, or a write is under way, which will see what is appended.
   bool writer_awake_ = false;
 };
 

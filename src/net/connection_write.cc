@@ -70,6 +70,11 @@ void Connection::WakeWriter() {
   loop_->DeferWrite([self = shared_from_this()] { self->Flush(); });
 }
 
+void Connection::Cork() {
+  const std::lock_guard lock(mutex_);
+  writer_awake_ = true;
+}
+
 void Connection::StartWrite() {
   // While dialing, the end of the dial starts the writer.
   if (life_ < Life::kOpen || writing_ || securing_ || io_ == nullptr || !io_->socket.is_open()) {

@@ -49,13 +49,7 @@ asio::awaitable<ErrorCode> Dialer::ConnectTo(Tcp::endpoint endpoint, Duration an
   if (segment_bytes_max_ != 0) {  // Before the SYN, which tells the other side.
     ::setsockopt(opened, IPPROTO_TCP, TCP_MAXSEG, &segment_bytes_max_, sizeof(segment_bytes_max_));
   }
-  socket_ = Tcp::socket(*context_);
-  ErrorCode unassigned;
-  socket_.assign(endpoint.protocol(), opened, unassigned);
-  if (unassigned) {
-    ::close(opened);
-    co_return unassigned;
-  }
+  if (const ErrorCode refused = Adopt(endpoint.protocol(), opened)) co_return refused;
   bool given_up = false;
   const auto waits = std::make_shared<bool>(true);
   asio::steady_timer timer(*context_, answer_max);
@@ -67,7 +61,20 @@ asio::awaitable<ErrorCode> Dialer::ConnectTo(Tcp::endpoint endpoint, Duration an
   });
   const auto [error] = co_await socket_.async_connect(endpoint, kAwait);
   *waits = false;
-  co_return given_up ? ErrorCode(asio::error::timed_out) : error;
+  if (given_up) co_return ErrorCode(asio::error::timed_out);
+  if (error) co_return error;
+  // Asio would go on asking whether it can write, and so each wait for bytes would wake up twice.
+  ErrorCode closed;
+  const int connected = socket_.release(closed);
+  co_return closed ? closed : Adopt(endpoint.protocol(), connected);
+}
+
+ErrorCode Dialer::Adopt(const Tcp& protocol, int descriptor) {
+  socket_ = Tcp::socket(*context_);
+  ErrorCode refused;
+  socket_.assign(protocol, descriptor, refused);
+  if (refused) ::close(descriptor);
+  return refused;
 }
 
 void Dialer::Cancel() {

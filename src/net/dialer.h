@@ -35,6 +35,8 @@ class Dialer {
  private:
   asio::awaitable<Names::Known> Find(std::string host);
   asio::awaitable<ErrorCode> ConnectTo(Tcp::endpoint endpoint, Duration answer_max);
+  /// Makes it socket_, or closes it.
+  ErrorCode Adopt(const Tcp& protocol, int descriptor);
 
   asio::io_context* const context_;
   Names* const names_;

@@ -67,7 +67,14 @@ void EventLoop::Dispatch(env::Task task) {
 }
 
 void EventLoop::Defer(env::Task task) {
-  if (!on_thread()) return Post(std::move(task));
+  if (!on_thread()) {
+    // The sockets have just been looked at: what the task sends leaves without another look.
+    return asio::post(context_, [this, task = std::move(task)] {
+      const bool ends_later = std::exchange(end_.is_scheduled, true);
+      task();
+      if (!ends_later) EndTurn();
+    });
+  }
   end_.deferred.push_back(std::move(task));
   ScheduleEndOfTurn();
 }

@@ -142,11 +142,8 @@ void Replica::SubmitRead(Request read) {
   NoteBusy(begin, host_->Now());
 }
 
-bool Replica::MayReadAtOnce(MonotonicTime now) const {
-  if (stopped_ || apply_blocked_ || !HasRoomForRead() || answered_bytes_ > kAtOnceBytesMax) {
-    return false;
-  }
-  return MayReadApplied(now);
+bool Replica::MayReadAtOnce() const {
+  return !stopped_ && !apply_blocked_ && HasRoomForRead() && answered_bytes_ <= kAtOnceBytesMax;
 }
 
 // While the pool applies, it holds locks for which the loop would wait.
@@ -154,8 +151,22 @@ bool Replica::MayReadApplied(MonotonicTime now) const {
   return !applying_in_pool_ && raft_.MayReadApplied(now);
 }
 
+std::optional<ReadWay> Replica::WayOf(const wire::PointRequest& get, MonotonicTime now) const {
+  const bool is_bounded =
+      get.consistency == proto::Get::BOUNDED && raft_.role() != raft::Role::kPrimary;
+  if (get.consistency != proto::Get::ANY_REPLICA && !is_bounded) {
+    return MayReadApplied(now) ? std::optional(ReadWay::kLease) : std::nullopt;
+  }
+  if (raft_.diverged() || is_damaged()) return std::nullopt;
+  if (is_bounded && !age_.IsWithin(std::chrono::milliseconds(get.max_age_ms), now)) {
+    return std::nullopt;
+  }
+  return ReadWay::kReplica;
+}
+
 bool Replica::TryGet(Request* get, MonotonicTime now) {
-  if (!get->body.has_get() || FromAnyReplica(get->body) || !MayReadAtOnce(now)) return false;
+  if (!get->body.has_get() || FromAnyReplica(get->body)) return false;
+  if (!MayReadAtOnce() || !MayReadApplied(now)) return false;
   const MonotonicTime begin = host_->Now();
   AnswerNow(std::move(*get), now);
   NoteBusy(begin, host_->Now());
@@ -164,7 +175,8 @@ bool Replica::TryGet(Request* get, MonotonicTime now) {
 
 void Replica::Get(const wire::PointRequest& get, const ReadTimes& times, PointCaller* caller) {
   const MonotonicTime now = times.began;
-  if (!MayReadAtOnce(now) || !raft_.MayVote()) return Submit(caller->Unpack());
+  const std::optional<ReadWay> way = WayOf(get, now);
+  if (!way || !MayReadAtOnce() || !raft_.MayVote()) return Submit(caller->Unpack());
   load_.CountRead(get);
   if (std::exchange(answered_at_, now) != now) answered_bytes_ = 0;
   ReadTime time = TimeAt(now);
@@ -179,13 +191,20 @@ void Replica::Get(const wire::PointRequest& get, const ReadTimes& times, PointCa
                 DepthOnLoop(times.arrived, times.ended), &time, std::cref(answer));
   if (answered_bytes_ > kAtOnceBytesMax) host_->Wake(this);  // A turn begins the count anew.
   if (status.code() == Code::kUnavailable) {
-    return AnswerInPool(std::make_shared<PoolRead>(get, caller->TakeGet()));
+    const auto read = std::make_shared<PoolRead>(get, caller->TakeGet());
+    read->request.way = *way;
+    return AnswerInPool(read);
   }
-  if (!status.ok() || time.is_behind) return OnUnanswered(caller->Unpack(), status);
+  if (!status.ok() || time.is_behind) {
+    Request read = caller->Unpack();
+    read.way = *way;
+    return OnUnanswered(std::move(read), status);
+  }
   if (auto* const listener = host_->times_listener()) {
     // Without its own lookup, which saves a reading of the clock.
-    listener->OnRead(shard_,
-                     {.arrived = times.arrived, .began = times.ended, .ended = times.ended});
+    listener->OnRead(
+        shard_,
+        {.arrived = times.arrived, .began = times.ended, .ended = times.ended, .way = *way});
   }
 }
 

@@ -99,7 +99,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Takes a get that has nothing to wait for, and needs no turn; false: it is for Submit. `now`
   /// was read after it had arrived: the lease is judged by it.
   bool TryGet(Request* get, MonotonicTime now);
-  /// Answers a get that is within the limits under the lease; else takes it as a
+  /// Answers a get that is within the limits and need not wait; else takes it as a
   /// request. `times.began` is as `now` above, `times.ended` is now. Who has the loop accounts for
   /// it by NoteBusy.
   void Get(const wire::PointRequest& get, const ReadTimes& times, PointCaller* caller);
@@ -321,10 +321,13 @@ class Replica : public std::enable_shared_from_this<Replica> {
   [[nodiscard]] bool HasRoomForRead() const {
     return reads_.size() + reads_in_pool_ < options_.waiting_reads_max;
   }
-  /// Whether a linearizable read that arrived before `now` has nothing to wait for.
-  [[nodiscard]] bool MayReadAtOnce(MonotonicTime now) const;
-  /// Whether the data as they are now answer such a read.
+  /// Whether a read that the data can answer has nothing else to wait for.
+  [[nodiscard]] bool MayReadAtOnce() const;
+  /// Whether the data as they are now answer a linearizable read that arrived before `now`.
   [[nodiscard]] bool MayReadApplied(MonotonicTime now) const;
+  /// The same for a get of any consistency, and why they do.
+  [[nodiscard]] std::optional<ReadWay> WayOf(const wire::PointRequest& get,
+                                             MonotonicTime now) const;
   void StartReads(MonotonicTime now);
   void FinishReads(MonotonicTime now);
   void AnswerNow(Request request, MonotonicTime now);

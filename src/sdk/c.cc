@@ -2,7 +2,6 @@
 #include "ringfort/c.h"
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -14,6 +13,7 @@
 #include <vector>
 
 #include "base/fork_mark.h"
+#include "net/notification.h"
 #include "ringfort/client.h"
 #include "ringfort/version.h"
 #include "sdk/c_answer.h"
@@ -69,31 +69,27 @@ class Future {
       const std::lock_guard lock(mutex_);
       answer_ = std::move(answer);
       callback = callback_;
-      ended_ = true;
-      changed_.notify_all();
+      ended_.Notify();
     }
     if (callback != nullptr) Call(callback, context_);
   }
 
   const ringfort_answer* Wait() {
     if (in_child()) return &InChild();
-    std::unique_lock lock(mutex_);
-    if (!ended_ && callbacks_here > 0) return &InsideCallback();
-    changed_.wait(lock, [this] { return ended_; });
+    if (!ended_.is_notified() && callbacks_here > 0) return &InsideCallback();
+    ended_.Wait();
     return &answer_;
   }
 
   /// Whether Wait returns at once now.
   bool WaitFor(std::chrono::milliseconds most) {
-    if (in_child() || callbacks_here > 0) return true;
-    std::unique_lock lock(mutex_);
-    return changed_.wait_for(lock, most, [this] { return ended_; });
+    return in_child() || callbacks_here > 0 || ended_.WaitFor(most);
   }
 
   void Then(Callback callback, void* context) {
     {
       const std::lock_guard lock(mutex_);
-      if (!ended_) {
+      if (!ended_.is_notified()) {
         callback_ = callback;
         context_ = context;
         return;
@@ -122,6 +118,7 @@ class Future {
   }
 
   void Call(Callback callback, void* context) {
+    ringfort::net::WakeBatch::Flush();  // It may need a lock that a waiting thread holds.
     ++callbacks_here;
     callback(&answer_, context);
     --callbacks_here;
@@ -129,9 +126,8 @@ class Future {
 
   const std::shared_ptr<const ringfort::ForkMark> fork_mark_;
   std::mutex mutex_;
-  std::condition_variable changed_;
+  ringfort::net::Notification ended_;
   /// Constant once `ended_`.
-  bool ended_ = false;
   ringfort_answer answer_;
   Callback callback_ = nullptr;
   void* context_ = nullptr;

@@ -1,8 +1,7 @@
 // ringfort::Client: one loop thread, the smart client on it, and blocking calls that wait for it.
 #include "ringfort/client.h"
 
-#include <condition_variable>
-#include <mutex>
+#include <atomic>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "client/frontend.h"
 #include "client/messages.h"
 #include "net/address.h"
+#include "net/notification.h"
 #include "ringfort/admin.h"
 #include "sdk/host.h"
 
@@ -26,20 +26,16 @@ template <typename T>
 class Answer {
  public:
   void Set(T value) {
-    // Notifies under the lock: the waiter destroys this as soon as it sees the value.
-    const std::lock_guard lock(mutex_);
     value_.emplace(std::move(value));
-    ready_.notify_one();
+    ready_.Notify();
   }
   T Wait() {
-    std::unique_lock lock(mutex_);
-    ready_.wait(lock, [this] { return value_.has_value(); });
+    ready_.Wait();
     return *std::move(value_);
   }
 
  private:
-  std::mutex mutex_;
-  std::condition_variable ready_;
+  net::Notification ready_;
   std::optional<T> value_;
 };
 
@@ -108,6 +104,11 @@ class Client::Impl {
 
   [[nodiscard]] const ClientOptions& options() const { return options_; }
   client::Frontend& frontend() { return *frontend_; }
+  /// The same, for a call that ends in the service's code.
+  client::Frontend& ForCallback() {
+    if (!has_callbacks_) has_callbacks_ = true;
+    return *frontend_;
+  }
   [[nodiscard]] const client::CallMeter& meter() const { return engine_->meter(); }
 
   /// Starts the call and waits for its answer, which has so many results.
@@ -121,6 +122,8 @@ class Client::Impl {
     start([this, &answer](T value) {
       host_->EndWait();
       answer.Set(std::move(value));
+      // A callback may run next, and take long, or need a lock that the waiting thread holds.
+      if (has_callbacks_) net::WakeBatch::Flush();
     });
     return answer.Wait();
   }
@@ -164,6 +167,7 @@ class Client::Impl {
 
   const ClientOptions options_;
   const ForkMark fork_mark_;
+  std::atomic<bool> has_callbacks_{options_.on_call != nullptr};
   const std::unique_ptr<sdk::Host> host_;
   env::Loop& loop_;
   std::unique_ptr<client::Engine> engine_;
@@ -226,63 +230,67 @@ std::vector<CallFigures> Client::Figures() const {
 }
 
 Result<Found> Client::Get(const Key& key, const GetOptions& options) {
-  return impl_->Wait<Result<Found>>([&](auto done) { AsyncGet(key, options, std::move(done)); });
+  return impl_->Wait<Result<Found>>(
+      [&](auto done) { impl_->frontend().Get(key, options, std::move(done)); });
 }
 
 std::vector<Result<Found>> Client::MultiGet(const std::vector<Key>& keys,
                                             const GetOptions& options) {
   return impl_->Wait<std::vector<Result<Found>>>(
-      [&](auto done) { AsyncMultiGet(keys, options, std::move(done)); }, keys.size());
+      [&](auto done) { impl_->frontend().MultiGet(keys, options, std::move(done)); }, keys.size());
 }
 
 Result<Version> Client::Put(const Key& key, std::string_view value, const PutOptions& options) {
   return impl_->Wait<Result<Version>>(
-      [&](auto done) { AsyncPut(key, value, options, std::move(done)); });
+      [&](auto done) { impl_->frontend().Put(key, value, options, std::move(done)); });
 }
 
 Result<Version> Client::Delete(const Key& key, const DeleteOptions& options) {
   return impl_->Wait<Result<Version>>(
-      [&](auto done) { AsyncDelete(key, options, std::move(done)); });
+      [&](auto done) { impl_->frontend().Delete(key, options, std::move(done)); });
 }
 
 Result<Version> Client::DeleteRange(std::string_view shard_key, const ScanRange& range,
                                     const CallOptions& options) {
-  return impl_->Wait<Result<Version>>(
-      [&](auto done) { AsyncDeleteRange(shard_key, range, options, std::move(done)); });
+  return impl_->Wait<Result<Version>>([&](auto done) {
+    impl_->frontend().DeleteRange(shard_key, range, options, std::move(done));
+  });
 }
 
 Result<std::int64_t> Client::Increment(const Key& key, std::int64_t by,
                                        const IncrementOptions& options) {
   return impl_->Wait<Result<std::int64_t>>(
-      [&](auto done) { AsyncIncrement(key, by, options, std::move(done)); });
+      [&](auto done) { impl_->frontend().Increment(key, by, options, std::move(done)); });
 }
 
 Result<Version> Client::Touch(const Key& key, TimeToLive ttl, const CallOptions& options) {
   return impl_->Wait<Result<Version>>(
-      [&](auto done) { AsyncTouch(key, ttl, options, std::move(done)); });
+      [&](auto done) { impl_->frontend().Touch(key, ttl, options, std::move(done)); });
 }
 
 Result<BatchResult> Client::Write(const Batch& batch, const CallOptions& options) {
   return impl_->Wait<Result<BatchResult>>(
-      [&](auto done) { AsyncWrite(batch, options, std::move(done)); });
+      [&](auto done) { impl_->frontend().Write(batch, options, std::move(done)); });
 }
 
 std::vector<Result<Version>> Client::PutMany(const std::vector<Entry>& entries,
                                              const CallOptions& options) {
   return impl_->Wait<std::vector<Result<Version>>>(
-      [&](auto done) { AsyncPutMany(entries, options, std::move(done)); }, entries.size());
+      [&](auto done) { impl_->frontend().PutMany(entries, options, std::move(done)); },
+      entries.size());
 }
 
 std::vector<Result<Version>> Client::DeleteMany(const std::vector<Key>& keys,
                                                 const CallOptions& options) {
   return impl_->Wait<std::vector<Result<Version>>>(
-      [&](auto done) { AsyncDeleteMany(keys, options, std::move(done)); }, keys.size());
+      [&](auto done) { impl_->frontend().DeleteMany(keys, options, std::move(done)); },
+      keys.size());
 }
 
 Result<ScanPage> Client::Scan(std::string_view shard_key, const ScanRange& range,
                               const ScanOptions& options) {
   return impl_->Wait<Result<ScanPage>>(
-      [&](auto done) { AsyncScan(shard_key, range, options, std::move(done)); });
+      [&](auto done) { impl_->frontend().Scan(shard_key, range, options, std::move(done)); });
 }
 
 std::string ScanAllPosition(std::uint32_t shard, std::uint32_t shards) {
@@ -291,81 +299,81 @@ std::string ScanAllPosition(std::uint32_t shard, std::uint32_t shards) {
 
 Result<ScanAllPage> Client::ScanAll(std::string_view resume, const ScanOptions& options) {
   return impl_->Wait<Result<ScanAllPage>>(
-      [&](auto done) { AsyncScanAll(resume, options, std::move(done)); });
+      [&](auto done) { impl_->frontend().ScanAll(resume, options, std::move(done)); });
 }
 
 void Client::AsyncGet(const Key& key, const GetOptions& options, Callback<Result<Found>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().Get(key, options, std::move(callback));
+  impl_->ForCallback().Get(key, options, std::move(callback));
 }
 
 void Client::AsyncMultiGet(const std::vector<Key>& keys, const GetOptions& options,
                            Callback<std::vector<Result<Found>>> callback) {
   if (impl_->in_child())
     return callback(Refused<std::vector<Result<Found>>>(InChild(), keys.size()));
-  impl_->frontend().MultiGet(keys, options, std::move(callback));
+  impl_->ForCallback().MultiGet(keys, options, std::move(callback));
 }
 
 void Client::AsyncPut(const Key& key, std::string_view value, const PutOptions& options,
                       Callback<Result<Version>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().Put(key, value, options, std::move(callback));
+  impl_->ForCallback().Put(key, value, options, std::move(callback));
 }
 
 void Client::AsyncDelete(const Key& key, const DeleteOptions& options,
                          Callback<Result<Version>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().Delete(key, options, std::move(callback));
+  impl_->ForCallback().Delete(key, options, std::move(callback));
 }
 
 void Client::AsyncDeleteRange(std::string_view shard_key, const ScanRange& range,
                               const CallOptions& options, Callback<Result<Version>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().DeleteRange(shard_key, range, options, std::move(callback));
+  impl_->ForCallback().DeleteRange(shard_key, range, options, std::move(callback));
 }
 
 void Client::AsyncTouch(const Key& key, TimeToLive ttl, const CallOptions& options,
                         Callback<Result<Version>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().Touch(key, ttl, options, std::move(callback));
+  impl_->ForCallback().Touch(key, ttl, options, std::move(callback));
 }
 
 void Client::AsyncIncrement(const Key& key, std::int64_t by, const IncrementOptions& options,
                             Callback<Result<std::int64_t>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().Increment(key, by, options, std::move(callback));
+  impl_->ForCallback().Increment(key, by, options, std::move(callback));
 }
 
 void Client::AsyncWrite(const Batch& batch, const CallOptions& options,
                         Callback<Result<BatchResult>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().Write(batch, options, std::move(callback));
+  impl_->ForCallback().Write(batch, options, std::move(callback));
 }
 
 void Client::AsyncPutMany(const std::vector<Entry>& entries, const CallOptions& options,
                           Callback<std::vector<Result<Version>>> callback) {
   if (impl_->in_child())
     return callback(Refused<std::vector<Result<Version>>>(InChild(), entries.size()));
-  impl_->frontend().PutMany(entries, options, std::move(callback));
+  impl_->ForCallback().PutMany(entries, options, std::move(callback));
 }
 
 void Client::AsyncDeleteMany(const std::vector<Key>& keys, const CallOptions& options,
                              Callback<std::vector<Result<Version>>> callback) {
   if (impl_->in_child())
     return callback(Refused<std::vector<Result<Version>>>(InChild(), keys.size()));
-  impl_->frontend().DeleteMany(keys, options, std::move(callback));
+  impl_->ForCallback().DeleteMany(keys, options, std::move(callback));
 }
 
 void Client::AsyncScan(std::string_view shard_key, const ScanRange& range,
                        const ScanOptions& options, Callback<Result<ScanPage>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().Scan(shard_key, range, options, std::move(callback));
+  impl_->ForCallback().Scan(shard_key, range, options, std::move(callback));
 }
 
 void Client::AsyncScanAll(std::string_view resume, const ScanOptions& options,
                           Callback<Result<ScanAllPage>> callback) {
   if (impl_->in_child()) return callback(InChild());
-  impl_->frontend().ScanAll(resume, options, std::move(callback));
+  impl_->ForCallback().ScanAll(resume, options, std::move(callback));
 }
 
 Result<ClusterView> Client::Map(const CallOptions& options) {

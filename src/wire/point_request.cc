@@ -38,8 +38,21 @@ bool ReadPointKey(FieldReader in, PointRequest* out) {
 }
 
 bool ReadPointGet(FieldReader in, PointRequest* out) {
-  return IsNext(&in, BytesTag(proto::Get::kKeysFieldNumber)) &&
-         ReadPointKey(in.get_message(), out) && !in.next();
+  using Proto = proto::Get;
+  if (!IsNext(&in, BytesTag(Proto::kKeysFieldNumber)) || !ReadPointKey(in.get_message(), out)) {
+    return false;
+  }
+  if (!in.next()) return true;
+  if (in.tag_and_type() != VarintTag(Proto::kConsistencyFieldNumber)) return false;
+  switch (in.get_uint64()) {
+    case Proto::ANY_REPLICA: out->consistency = Proto::ANY_REPLICA; return !in.next();
+    case Proto::BOUNDED: out->consistency = Proto::BOUNDED; break;
+    default: return false;
+  }
+  if (!IsNext(&in, VarintTag(Proto::kMaxAgeMsFieldNumber))) return false;
+  const std::uint64_t age_ms = in.get_uint64();
+  out->max_age_ms = static_cast<std::uint32_t>(age_ms);
+  return age_ms > 0 && age_ms == out->max_age_ms && !in.next();
 }
 
 bool ReadPointOperation(FieldReader in, PointRequest* out) {
@@ -143,8 +156,12 @@ void WritePoint(const PointRequest& point, const auto& value, auto& out) {
   out.Varint(Proto::kShardFieldNumber, point.shard.value());
   out.Varint(Proto::kTimeoutMsFieldNumber, point.timeout_ms);
   if (!point.put) {
-    out.Message(Proto::kGetFieldNumber,
-                [&](auto& get) { get.Message(proto::Get::kKeysFieldNumber, write_key); });
+    out.Message(Proto::kGetFieldNumber, [&](auto& get) {
+      get.Message(proto::Get::kKeysFieldNumber, write_key);
+      get.Varint(proto::Get::kConsistencyFieldNumber,
+                 static_cast<std::uint64_t>(point.consistency));
+      get.Varint(proto::Get::kMaxAgeMsFieldNumber, point.max_age_ms);
+    });
     return;
   }
   out.Message(Proto::kWriteFieldNumber, [&, &put = *point.put](auto& write) {
@@ -223,6 +240,13 @@ proto::Key* FillPut(const PointPut& put, proto::Write* write) {
   return operation->mutable_key();
 }
 
+/// Likewise.
+proto::Key* FillGet(const PointRequest& point, proto::Get* get) {
+  get->set_consistency(point.consistency);
+  get->set_max_age_ms(point.max_age_ms);
+  return get->add_keys();
+}
+
 /// Those that are kept inline.
 void ForEachView(auto& point, const auto& visit) {
   visit(point.shard_key);
@@ -249,8 +273,8 @@ proto::Request RequestOf(const PointRequest& point) {
   request.set_map_version(point.map_version);
   request.set_shard(point.shard.value());
   request.set_timeout_ms(point.timeout_ms);
-  proto::Key* key =
-      point.put ? FillPut(*point.put, request.mutable_write()) : request.mutable_get()->add_keys();
+  proto::Key* key = point.put ? FillPut(*point.put, request.mutable_write())
+                              : FillGet(point, request.mutable_get());
   key->mutable_shard_key()->assign(point.shard_key);
   if (!point.sort_key.empty()) key->mutable_sort_key()->assign(point.sort_key);
   return request;

@@ -40,8 +40,11 @@ struct PointRequest {
   std::uint32_t timeout_ms = 0;
   std::string_view shard_key;
   std::string_view sort_key;
-  /// None: it is a linearizable get.
+  /// None: it is a get.
   std::optional<PointPut> put = {};
+  /// Of a get. Its age is above 0 just where it is BOUNDED.
+  proto::Get::Consistency consistency = proto::Get::LINEARIZABLE;
+  std::uint32_t max_age_ms = 0;
 
   [[nodiscard]] bool has_large_value() const {
     return put && put->value.size() > kInlineValueBytesMax;

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <optional>
 #include <random>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -92,7 +93,8 @@ std::optional<bool> IsRight(Version /*written*/, std::uint64_t /*key*/,
 }
 
 /// One connection with its share of the requests. In a closed loop each answer sends the next
-/// request, from the client's thread; in an open one a thread of its own sends them.
+/// request, from the client's thread; in an open one a thread of its own sends them. Blocking calls
+/// have a thread each.
 class Lane {
  public:
   /// `index`: which of options.clients it is.
@@ -105,16 +107,12 @@ class Lane {
         random_(options.seed + index),
         client_(std::move(client)) {}
 
-  ~Lane() {
-    if (pacer_.joinable()) pacer_.join();
-  }
+  ~Lane() { senders_.clear(); }
 
   void Start(Clock::time_point counted_from) {
     counted_from_ = counted_from;
-    if (options_.rate > 0) {
-      pacer_ = std::thread([this] { Pace(); });
-      return;
-    }
+    if (options_.rate > 0) return StartSenders(1, &Lane::Pace);
+    if (options_.blocking) return StartSenders(outstanding_, &Lane::CallUntilEnd);
     in_flight_ = outstanding_;
     for (std::size_t i = 0; i < outstanding_; ++i) SendNow();
   }
@@ -133,7 +131,7 @@ class Lane {
 
   /// Returns when the last one came.
   Clock::time_point AwaitAnswers() {
-    if (pacer_.joinable()) pacer_.join();
+    senders_.clear();
     std::unique_lock lock(mutex_);
     ended_.wait(lock, [this] { return in_flight_ == 0; });
     return answered_at_;
@@ -147,6 +145,15 @@ class Lane {
     /// It is sent after the warm-up, whenever it was due.
     bool is_after_warmup = false;
   };
+
+  void StartSenders(std::size_t count, void (Lane::*send)()) {
+    try {
+      while (senders_.size() < count) senders_.emplace_back([this, send] { (this->*send)(); });
+    } catch (const std::system_error&) {
+      const std::lock_guard lock(mutex_);
+      answered_.errors["threads that could not start (raise ulimit -u)"] += count - senders_.size();
+    }
+  }
 
   void Pace() {
     StartThread("pacer");  // Its wait for a processor counts as the store's latency.
@@ -205,11 +212,9 @@ class Lane {
   void Send(const Choice& choice, Clock::time_point begin) {
     const Key key = KeyOf(options_, choice.key);
     const auto done = [this, choice, begin](const auto& answer) {
-      if (answer.ok())
-        return OnAnswer(choice, begin, answer.status(), IsRight(*answer, choice.key, options_));
-      const bool is_lost = answer.status().code() == Code::kNotFound && options_.keys_are_there &&
-                           choice.key < options_.keys;
-      OnAnswer(choice, begin, answer.status(), is_lost ? std::optional(false) : std::nullopt);
+      if (Record(choice, begin, answer)) return SendNow();
+      const std::lock_guard lock(mutex_);
+      if (--in_flight_ == 0) ended_.notify_all();
     };
     switch (choice.kind) {
       case RequestKind::kRead: return client_.AsyncGet(key, options_.get, done);
@@ -222,40 +227,70 @@ class Lane {
       case RequestKind::kReadModifyWrite: break;
     }
     client_.AsyncGet(key, options_.get, [this, key, choice, done](const Result<Found>& found) {
-      if (!found.ok() || !IsValueOf(choice.key, found->value, options_)) return done(found);
+      if (!MayModify(found, choice)) return done(found);
       client_.AsyncPut(key, ValueOf(choice.key), options_.put, done);
     });
   }
 
-  void OnAnswer(const Choice& choice, Clock::time_point begin, const Status& status,
-                std::optional<bool> is_right) {
+  void CallUntilEnd() {
+    while (Call(Clock::now())) {
+    }
+  }
+
+  /// As Send, by blocking calls. Returns what Record does.
+  bool Call(Clock::time_point begin) {
+    const Choice choice = Choose(begin);
+    const Key key = KeyOf(options_, choice.key);
+    if (choice.kind == RequestKind::kScan) {
+      return Record(
+          choice, begin,
+          client_.Scan(key.shard_key, {.begin = key.sort_key}, {.limit = choice.scan_entries}));
+    }
+    if (choice.kind == RequestKind::kRead || choice.kind == RequestKind::kReadModifyWrite) {
+      const Result<Found> found = client_.Get(key, options_.get);
+      if (choice.kind == RequestKind::kRead || !MayModify(found, choice))
+        return Record(choice, begin, found);
+    }
+    return Record(choice, begin, client_.Put(key, ValueOf(choice.key), options_.put));
+  }
+
+  [[nodiscard]] bool MayModify(const Result<Found>& found, const Choice& choice) const {
+    return found.ok() && IsValueOf(choice.key, found->value, options_);
+  }
+
+  /// Whether another request takes its place.
+  template <typename T>
+  bool Record(const Choice& choice, Clock::time_point begin, const Result<T>& answer) {
+    if (answer.ok())
+      return Record(choice, begin, answer.status(), IsRight(*answer, choice.key, options_));
+    const bool is_lost = answer.status().code() == Code::kNotFound && options_.keys_are_there &&
+                         choice.key < options_.keys;
+    return Record(choice, begin, answer.status(), is_lost ? std::optional(false) : std::nullopt);
+  }
+
+  bool Record(const Choice& choice, Clock::time_point begin, const Status& status,
+              std::optional<bool> is_right) {
     const Clock::time_point now = Clock::now();
     if (choice.kind == RequestKind::kInsert) keys_->EndInsert(choice.key);
-    {
-      const std::lock_guard lock(mutex_);
-      answered_at_ = now;
-      if (status.code() != Code::kOverloaded) ++answered_.answered;
-      if (is_right.has_value()) ++answered_.checked;
-      if (is_right == false) ++answered_.wrong;
-      if (choice.is_after_warmup || now >= counted_from_ + kWarmupOverrunMax) {
-        if (status.ok()) {
-          answered_.latencies.Record(now - begin);
-          answered_.by_kind[static_cast<std::size_t>(choice.kind)].Record(now - begin);
-        } else {
-          Count(&answered_.errors, status);
-        }
-      }
-      // The library refuses those inside the call, and the next one, too: the stack would overflow.
-      const bool is_hopeless =
-          status.code() == Code::kTooLarge || status.code() == Code::kInvalidArgument;
-      // Among hundreds of busy threads, the one that stops them may be late by many seconds.
-      if (stopped_ || is_hopeless || options_.rate > 0 ||
-          now >= counted_from_ + options_.duration) {
-        if (--in_flight_ == 0) ended_.notify_all();
-        return;
+    const std::lock_guard lock(mutex_);
+    answered_at_ = std::max(answered_at_, now);
+    if (status.code() != Code::kOverloaded) ++answered_.answered;
+    if (is_right.has_value()) ++answered_.checked;
+    if (is_right == false) ++answered_.wrong;
+    if (choice.is_after_warmup || now >= counted_from_ + kWarmupOverrunMax) {
+      if (status.ok()) {
+        answered_.latencies.Record(now - begin);
+        answered_.by_kind[static_cast<std::size_t>(choice.kind)].Record(now - begin);
+      } else {
+        Count(&answered_.errors, status);
       }
     }
-    SendNow();
+    // The library refuses those inside the call, and the next one, too: the stack would overflow.
+    const bool is_hopeless =
+        status.code() == Code::kTooLarge || status.code() == Code::kInvalidArgument;
+    // Among hundreds of busy threads, the one that stops them may be late by many seconds.
+    return !stopped_ && !is_hopeless && options_.rate == 0 &&
+           now < counted_from_ + options_.duration;
   }
 
   const LoadOptions options_;
@@ -264,7 +299,7 @@ class Lane {
   const KeyPicker picker_;
   KeySpace* const keys_;
   Clock::time_point counted_from_;
-  std::thread pacer_;
+  std::vector<std::jthread> senders_;
 
   std::mutex mutex_;
   std::condition_variable stops_;

@@ -27,6 +27,8 @@ struct LoadOptions {
   std::uint32_t scan_entries_max = 100;
   /// Closed loop: requests without an answer.
   std::size_t outstanding = 64;
+  /// Each of them is the blocking call of a thread of its own. Not with a rate.
+  bool blocking = false;
   /// Above 0, an open loop: so many requests begin each second, whether others were answered or
   /// not, and their latency counts from the moment at which they were to begin. (A closed loop asks
   /// for less whenever the cluster is slow, and so leaves out the worst: G. Tene, "How NOT to

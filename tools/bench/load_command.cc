@@ -19,6 +19,7 @@ namespace ringfort::bench {
 namespace {
 
 constexpr std::size_t kOutstandingBytesMax = std::size_t{128} << 20;
+constexpr std::uint64_t kThreadsMax = 4096;
 constexpr std::chrono::milliseconds kProgressInterval{500};
 
 double Microseconds(std::chrono::nanoseconds latency) {
@@ -51,6 +52,7 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   if (line.Has("rate")) options.rate = static_cast<double>(line.Number("rate"));
   options.burst = line.Number("burst");
   options.outstanding = line.Number("outstanding");
+  options.blocking = line.Switch("blocking");
   options.clients = line.Number("clients");
   // In a closed loop, the others would have nothing to send.
   if (options.rate == 0) options.clients = std::min(options.clients, options.outstanding);
@@ -97,11 +99,10 @@ nlohmann::ordered_json FiguresJson(const LoadResult& result) {
 
 void PrintJson(const cli::CommandLine& line, const LoadOptions& options, const LoadResult& result,
                const ProcessorTimes& cost, const nlohmann::ordered_json& intervals) {
-  nlohmann::ordered_json json = {{"mode", line.command()},
-                                 {"outstanding", options.outstanding},
-                                 {"clients", options.clients},
-                                 {"keys", options.keys},
-                                 {"value_bytes", options.value_bytes}};
+  nlohmann::ordered_json json = {
+      {"mode", line.command()},       {"outstanding", options.outstanding},
+      {"blocking", options.blocking}, {"clients", options.clients},
+      {"keys", options.keys},         {"value_bytes", options.value_bytes}};
   json.update(FiguresJson(result));
   json["answered"] = result.answered;
   if (options.rate > 0) json["not_begun"] = result.not_begun;
@@ -140,9 +141,10 @@ void PrintKinds(const LoadResult& result) {
 
 /// "put, 64 outstanding, 100-byte values"
 std::string TitleOf(const cli::CommandLine& line, const LoadOptions& options) {
-  const std::string pace = options.rate > 0
-                               ? cli::CountText(line.Number("rate")) + " requests/s begun, "
-                               : std::to_string(options.outstanding) + " outstanding, ";
+  const std::string pace =
+      options.rate > 0 ? cli::CountText(line.Number("rate")) + " requests/s begun, "
+                       : std::to_string(options.outstanding) +
+                             (options.blocking ? " outstanding, blocking, " : " outstanding, ");
   return line.command() + (line.command() == "ycsb" ? " " + line.Text("workload") : "") + ", " +
          pace + std::to_string(options.value_bytes) + "-byte values";
 }
@@ -233,6 +235,14 @@ Status RunPhases(const cli::CommandLine& line) {
   if (options.outstanding * (options.key_bytes + options.value_bytes + 64) > kOutstandingBytesMax) {
     return {Code::kInvalidArgument,
             "--outstanding times --value_bytes is over 128 MiB (lower one of them)"};
+  }
+  if (options.blocking && options.rate > 0) {
+    return {Code::kInvalidArgument,
+            "threads that wait cannot keep a rate (leave out --blocking or --rate)"};
+  }
+  if (options.blocking && options.outstanding > kThreadsMax) {
+    return {Code::kInvalidArgument, "--blocking starts at most " + cli::CountText(kThreadsMax) +
+                                        " threads (lower --outstanding)"};
   }
   Result<Client> client = Client::Connect(cli::OptionsOf(line));
   if (!client.ok()) return client.status();

@@ -46,6 +46,9 @@ std::vector<Flag> LoadFlags() {
   return {
       Number("outstanding", "64", "requests without an answer yet, over all clients", 1, 65'536),
       Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 1024),
+      {.name = "blocking",
+       .kind = FlagKind::kSwitch,
+       .help = "each outstanding request is a thread that waits in Get, Put or Scan"},
       Number("keys", "100000", "different keys", 1, 1'000'000'000),
       {.name = "prefix",
        .kind = FlagKind::kText,

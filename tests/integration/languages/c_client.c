@@ -1,5 +1,7 @@
 /* Every function of the C interface, against the cluster whose node the argument names.
  * With two more arguments the cluster has TLS: see Rights. */
+#define _POSIX_C_SOURCE 200809L
+#include <pthread.h>
 #include <ringfort/c.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -192,6 +194,26 @@ static void Callbacks(ringfort_client* client) {
   END(ringfort_get(client, ringfort_text_key("c", "x"), NULL), RINGFORT_OK);
 }
 
+static void PassLock(const ringfort_answer* answer, void* lock) {
+  (void)answer;
+  pthread_mutex_lock(lock);
+  pthread_mutex_unlock(lock);
+}
+
+/* Who waits is woken before the callback runs. */
+static void ACallbackNeedsTheWaitersLock(ringfort_client* client) {
+  static pthread_mutex_t lock;
+  pthread_mutexattr_t recursive; /* A call that has ended is heard by this thread. */
+  pthread_mutexattr_init(&recursive);
+  pthread_mutexattr_settype(&recursive, PTHREAD_MUTEX_RECURSIVE);
+  pthread_mutex_init(&lock, &recursive);
+  pthread_mutex_lock(&lock);
+  ringfort_call* call = ringfort_put(client, ringfort_text_key("c", "x"), ringfort_text("1"), NULL);
+  ringfort_call_then(call, PassLock, &lock);
+  END(call, RINGFORT_OK);
+  pthread_mutex_unlock(&lock);
+}
+
 /* `tls` has the certificate of a reader, `token` is a writer's. */
 static int Rights(const char* seeds, const char* tls, const char* token) {
   const ringfort_key key = ringfort_text_key("c", "secret");
@@ -239,6 +261,7 @@ int main(int argc, char** argv) {
   Ranges(client);
   Many(client);
   Callbacks(client);
+  ACallbackNeedsTheWaitersLock(client);
   ringfort_call* last = ringfort_get(client, ringfort_text_key("c", "x"), NULL);
   ringfort_close(client);
   const int code = ringfort_answer_code(ringfort_call_wait(last));

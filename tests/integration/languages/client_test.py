@@ -4,8 +4,11 @@ import concurrent.futures
 import copy
 import os
 import pickle
+import sys
+import threading
 import time
 import unittest
+import unittest.mock
 
 import ringfort
 
@@ -108,6 +111,33 @@ class ClientTest(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             numbers = sorted(pool.map(lambda _: self.store.increment("together"), range(200)))
         self.assertEqual(numbers, list(range(1, 201)))
+
+    def test_a_call_lets_go_of_the_interpreters_lock_only_to_wait(self):
+        """The run: beside a thread that computes, a scan waited for the lock again and again while it read its page."""
+        def count():
+            while not stopped.wait(0.0001):
+                turns.append(None)
+
+        self.store.put_many({("page", str(i)): "v" for i in range(1000)})
+        self.addCleanup(sys.setswitchinterval, sys.getswitchinterval())
+        sys.setswitchinterval(10)
+        turns, stopped, read = [], threading.Event(), ringfort._entries
+        self.addCleanup(stopped.set)
+        threading.Thread(target=count).start()
+
+        def read_alone(answer):
+            before = len(turns)
+            entries = read(answer)
+            self.assertEqual(len(turns), before)
+            return entries
+
+        with unittest.mock.patch("ringfort._entries", side_effect=read_alone) as reading:
+            self.assertEqual(len(list(self.store.scan("page"))), 1000)
+        reading.assert_called()
+        before = len(turns)
+        for _ in range(50):
+            self.store.put("page", "v")
+        self.assertGreater(len(turns), before)
 
     def test_threads_share_a_batch(self):
         def fill(batch, thread):

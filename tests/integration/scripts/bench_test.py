@@ -47,6 +47,11 @@ class TimedTest(unittest.TestCase):
             self.assertFails(cluster, "no request succeeded", "get", "--phase=run")
             cluster.Bench("get", *SHORT, "--phase=load")
             self.assertEqual(cluster.Bench("mixed", *SHORT, "--phase=run")["errors"], {})
+            for workload in "ef":
+                ran = cluster.Bench("ycsb", f"--workload={workload}", *SHORT, "--blocking", "--clients=2")
+                self.assertEqual((ran["errors"], len(ran["kinds"])), ({}, 2))
+            self.assertFails(cluster, "leave out --blocking or --rate", "put", "--blocking", "--rate=1")
+            self.assertFails(cluster, "at most 4,096 threads", "put", "--blocking", "--outstanding=4097")
             self.assertFails(cluster, "no request succeeded", "put", "--prefix=" + "p" * 1024)
             self.assertNotEqual(*(cluster.Ctl("get", key)["value_base64"][12:] for key in ("bench/1", "bench/2")))
             for wrong in ("another value", ""):
@@ -239,6 +244,9 @@ class ScriptTest(unittest.TestCase):
             self.assertGreaterEqual(client[column], 100)
             self.assertGreaterEqual(nodes[column], 300)
         self.assertGreaterEqual(nodes["syncs"], 200)
+        nodes, client = json.loads(Output([ROOT / "scripts/bench", *words.replace("put-1", "blocking-get-1").split()]))["syscalls"]
+        self.assertLess(nodes["polls"], 1.7 * nodes["receives"])  # Decision 0074.
+        self.assertGreater(client["futexes"], 0)
 
     def test_more_than_5_percent_more_instructions_fail(self):
         def Compare(put):
@@ -261,6 +269,7 @@ class ScriptTest(unittest.TestCase):
     @unittest.skipIf(SANITIZED, "their loads would take minutes")
     def test_tables(self):
         for words, column, rows, figure in (("ycsb", "workload", list("abcdef"), "times_its_mix"),
+                                            ("python --only=scan-1-busy", "store", ["ringfort"], "per_second"),
                                             ("growth --only=nodes", "is", [1, 5, 7], "put_cpu_us")):
             [table] = json.loads(Output([ROOT / "scripts/bench", *words.split(), "--rounds=1", "--seconds=1", "--format=json"])).values()
             self.assertEqual([row[column] for row in table if row[figure] > 0], rows)

@@ -87,6 +87,9 @@ TEST_F(ReplicaReadsTest, ALateAnswerIsNotWaitedForWhereAnotherReplicaCanGiveIt) 
   EXPECT_LT(std::ranges::max(took), 20ms);
   EXPECT_GT(cluster_.arrivals.size(), std::size_t{kReads});
   EXPECT_LE(cluster_.arrivals.size(), std::size_t{kReads * 105 / 100});
+  for (const auto& arrival : cluster_.arrivals) {
+    ASSERT_EQ(arrival.request.get().consistency(), proto::Get::ANY_REPLICA);
+  }
 }
 
 TEST_F(ReplicaReadsTest, HedgesStayWithinTheirBudgetWhereEverythingIsSlow) {

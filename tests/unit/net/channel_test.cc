@@ -2,16 +2,23 @@
 #include "net/channel.h"
 
 #include <gtest/gtest.h>
+#include <sys/epoll.h>
+#include <sys/syscall.h>
 
+#include <array>
 #include <cerrno>
 #include <memory>
+#include <thread>
 #include <vector>
 
 #include "net/connection_group.h"
+#include "net/notification.h"
 #include "tests/unit/net/loopback.h"
 
 namespace {
 thread_local int empty_receives = 0;
+thread_local int polls = 0;
+thread_local int futexes = 0;
 }  // namespace
 
 // NOLINTBEGIN: the linker's names (--wrap).
@@ -20,6 +27,16 @@ extern "C" ssize_t __wrap_recv(int socket, void* to, std::size_t size, int flags
   const ssize_t received = __real_recv(socket, to, size, flags);
   if (received < 0 && errno == EAGAIN) ++empty_receives;
   return received;
+}
+extern "C" int __real_epoll_wait(int epoll, epoll_event* events, int most, int timeout_ms);
+extern "C" int __wrap_epoll_wait(int epoll, epoll_event* events, int most, int timeout_ms) {
+  ++polls;
+  return __real_epoll_wait(epoll, events, most, timeout_ms);
+}
+extern "C" long __real_syscall(long number, ...);
+extern "C" long __wrap_syscall(long number, long a, long b, long c, long d, long e, long f) {
+  if (number == SYS_futex) ++futexes;
+  return __real_syscall(number, a, b, c, d, e, f);
 }
 // NOLINTEND
 
@@ -123,6 +140,46 @@ TEST_F(ChannelTest, NoReceiveFindsNothing) {
     Call(channel, 0);
   }
   EXPECT_EQ(RunOn(&loop_, [] { return empty_receives; }), 0);
+}
+
+// Decision 0074: one poll finds the call, and one its answer.
+TEST_F(ChannelTest, ACallOfAnotherThreadTakesTwoPolls) {
+  constexpr int kCalls = 100;
+  Channel* channel = Make();
+  Call(channel, 0);
+  const auto server = Accept();
+  const int before = RunOn(&loop_, [] { return polls; });
+  for (int i = 0; i < kCalls; ++i) {
+    Respond(server.get(), ReadRequest(server.get()).first, 1);
+    ASSERT_TRUE(answers_.Next().value().ok());
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));  // Until the loop sleeps.
+    loop_.Defer([this, channel] {
+      channel->Call(proto::Request(), [this](Answer answer) { answers_.Put(std::move(answer)); });
+    });
+  }
+  EXPECT_LT(RunOn(&loop_, [] { return polls; }) - before, kCalls * 5 / 2);
+}
+
+TEST_F(ChannelTest, AnswersOfOneReadShareTheirWakeUps) {
+  Channel* channel = Make();
+  const auto callers = std::make_shared<std::array<Notification, 32>>();
+  for (Notification& caller : *callers) {
+    ASSERT_FALSE(caller.WaitFor(std::chrono::milliseconds(1)));  // Now it counts as a sleeper.
+    RunOn(&loop_, [&] {
+      channel->Call(proto::Request(), [callers, &caller](const Answer&) { caller.Notify(); });
+    });
+  }
+  const auto server = Accept();
+  std::vector<std::uint64_t> ids;
+  while (ids.size() < callers->size()) ids.push_back(ReadRequest(server.get()).first);
+  const int before = RunOn(&loop_, [&] {
+    for (const std::uint64_t id : ids) Respond(server.get(), id, 1);
+    return futexes;
+  });
+  callers->back().Wait();
+  const int wakes = RunOn(&loop_, [] { return futexes; }) - before;
+  EXPECT_GE(wakes, 1);
+  EXPECT_LE(wakes, 8);
 }
 
 // Decision 0039. The first one waits for the handshake.

@@ -9,6 +9,7 @@
 #include "features/features.h"
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/lone_replica.h"
+#include "tests/unit/replica/some_point_caller.h"
 
 namespace ringfort::replica {
 namespace {
@@ -83,6 +84,18 @@ TEST_F(BoundedReads, OneQuestionServesAllUntilTheDataAreTooOld) {
   follower_.Move(milliseconds(2));
   EXPECT_EQ(Read(100)->calls, 0);
   EXPECT_TRUE(Question().has_value());
+}
+
+// Decision 0039.
+TEST_F(BoundedReads, APointGetNeedsTheSameProof) {
+  EXPECT_TRUE(AnswersAsPoint(&follower_, GetRequest("a", proto::Get::ANY_REPLICA)));
+  EXPECT_FALSE(AnswersAsPoint(&follower_, BoundedGetRequest("a", 100)));
+  Reply(Question().value(), 1);
+  EXPECT_FALSE(AnswersAsPoint(&follower_, GetRequest("a")));
+  follower_.Move(milliseconds(98));
+  EXPECT_TRUE(AnswersAsPoint(&follower_, BoundedGetRequest("a", 100)));
+  follower_.Move(milliseconds(2));
+  EXPECT_FALSE(AnswersAsPoint(&follower_, BoundedGetRequest("a", 100)));
 }
 
 TEST_F(BoundedReads, TheAgeCountsFromWhenTheQuestionLeft) {
@@ -167,9 +180,11 @@ TEST(APrimary, SaysHowFarToReadOnlyUnderALease) {
     return primary.told.back().second.read_index_reply();
   };
   EXPECT_TRUE(ask().refused());
+  EXPECT_FALSE(AnswersAsPoint(&primary, BoundedGetRequest("a", 100)));
   primary.replica().OnPromise({NodeId(2), {}, {}}, primary.replica().raft().term(), primary.Now(),
                               primary.Now());
   EXPECT_FALSE(ask().refused());
+  EXPECT_TRUE(AnswersAsPoint(&primary, BoundedGetRequest("a", 100)));
   EXPECT_EQ(ask().number(), 5U);
   EXPECT_EQ(ask().index(), primary.replica().raft().commit().value());
   primary.Move(std::chrono::seconds(1));

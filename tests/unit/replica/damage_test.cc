@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/lone_replica.h"
+#include "tests/unit/replica/some_point_caller.h"
 #include "wire/raft_codec.h"
 
 namespace ringfort::replica {
@@ -178,6 +179,14 @@ TEST_F(DamagedFollower, ServesNoReadsAlsoOfWhatItCouldRead) {
   const auto after = follower_.Ask(GetRequest("b", proto::Get::ANY_REPLICA));
   follower_.Settle();
   EXPECT_EQ(after->code(), Code::kNotPrimary);
+}
+
+// Damage that no apply has met.
+TEST_F(DamagedFollower, ServesNoPointGets) {
+  const proto::Request get = GetRequest("b", proto::Get::ANY_REPLICA);
+  EXPECT_TRUE(AnswersAsPoint(&follower_, get));
+  follower_.replica().OnDamaged({Code::kCorruption, "a block cannot be read"});
+  EXPECT_FALSE(AnswersAsPoint(&follower_, get));
 }
 
 TEST_F(DamagedFollower, AsksForASnapshotInItsTurnAndAgain) {

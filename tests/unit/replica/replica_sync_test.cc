@@ -5,6 +5,7 @@
 
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/lone_replica.h"
+#include "tests/unit/replica/some_point_caller.h"
 
 namespace ringfort::replica {
 namespace {
@@ -241,6 +242,7 @@ TEST_F(Follower, WhoCommittedWhatItsPrimaryLacksSaysSoAndAnswersNobody) {
   EXPECT_FALSE(follower_.cell().Follows(Term(2), NodeId(1)));
   EXPECT_EQ(follower_.said.size(), 1U);
   EXPECT_EQ(follower_.Ask(GetRequest("a", proto::Get::ANY_REPLICA))->code(), Code::kNotPrimary);
+  EXPECT_FALSE(AnswersAsPoint(&follower_, GetRequest("a", proto::Get::ANY_REPLICA)));
   EXPECT_EQ(Applied(), LogIndex(2));
   EXPECT_FALSE(follower_.failed());
 }

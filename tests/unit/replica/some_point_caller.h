@@ -1,6 +1,8 @@
 // Sends one point request, and notes which way it went.
 #pragma once
 
+#include <gtest/gtest.h>
+
 #include <memory>
 #include <string>
 #include <utility>
@@ -48,5 +50,14 @@ class SomePointCaller final : public PointCaller {
   const std::string bytes_;
   const MonotonicTime deadline_;
 };
+
+/// Whether a get of what is in memory is answered at once, without protobuf's objects.
+inline bool AnswersAsPoint(LoneReplica* world, const proto::Request& get) {
+  SomePointCaller caller(get);
+  const MonotonicTime now = world->Now();
+  world->replica().Get(caller.point(), {.arrived = now, .began = now, .ended = now}, &caller);
+  EXPECT_NE(caller.got_entry, caller.was_unpacked);
+  return caller.got_entry;
+}
 
 }  // namespace ringfort::replica

@@ -38,6 +38,30 @@ class ClientTest : public testing::Test {
   std::optional<Client> client_;
 };
 
+// The run: a thread holds a lock and waits in Get. The next answer of the same read has a callback
+// that needs the lock, and the thread is to be woken only after that (decision 0074).
+TEST_F(ClientTest, WhoHasAnAnswerIsWokenBeforeACallbackRuns) {
+  bool was_woken = false;
+  // Again where the thread began its call too late.
+  for (auto head_start = 20ms; head_start < 2s && !was_woken; head_start *= 4) {
+    std::promise<void> is_held;
+    std::promise<void> go_on;
+    client_->AsyncGet("a", {}, [&](const auto&) {
+      is_held.set_value();
+      go_on.get_future().wait();
+    });
+    is_held.get_future().wait();
+    const auto blocking = std::async(std::launch::async, [&] { return client_->Get("a"); });
+    std::this_thread::sleep_for(head_start);
+    client_->AsyncGet("a", {}, [&](const auto&) {
+      was_woken = blocking.wait_for(1s) == std::future_status::ready;
+    });
+    go_on.set_value();
+    ASSERT_EQ(client_->Get("a").status().code(), Code::kNotFound);
+  }
+  EXPECT_TRUE(was_woken);
+}
+
 // Each limit lets another of the client's descriptors be the first that it cannot have.
 TEST(Connect, SaysSoWhereDescriptorsRunOut) {
 #ifdef __SANITIZE_ADDRESS__

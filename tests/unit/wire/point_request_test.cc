@@ -28,6 +28,10 @@ proto::Request AnyGet(Random* random) {
   proto::Key* key = request.mutable_get()->add_keys();
   key->set_shard_key(std::string(1 + random->Below(200), '\0'));
   key->set_sort_key(std::string(random->Below(2) * random->Below(200), '\xff'));
+  proto::Get* get = request.mutable_get();
+  get->set_consistency(static_cast<proto::Get::Consistency>(random->Below(3)));
+  if (get->consistency() == proto::Get::BOUNDED)
+    get->set_max_age_ms(1 + AnyNumber(random) % UINT32_MAX);
   return request;
 }
 
@@ -75,8 +79,6 @@ TEST(PointRequest, AnythingMoreIsLeftToProtobuf) {
   for (const Change& change : std::vector<Change>{
            [](auto& request) { request.mutable_get()->add_keys()->set_shard_key("b"); },
            [](auto& request) { request.mutable_get()->clear_keys(); },
-           [](auto& request) { request.mutable_get()->set_consistency(proto::Get::ANY_REPLICA); },
-           [](auto& request) { request.mutable_get()->set_max_age_ms(1); },
            [](auto& request) { request.mutable_trace(); },
            [](auto& request) { request.mutable_get_map(); }}) {
     proto::Request request = AnyGet(&random);
@@ -86,6 +88,21 @@ TEST(PointRequest, AnythingMoreIsLeftToProtobuf) {
   const std::string one = AnyGet(&random).SerializeAsString();
   EXPECT_FALSE(DecodePointRequest(one + one).has_value()) << "protobuf reads a get of two keys";
   EXPECT_FALSE(DecodePointRequest(one + "\x28\x01").has_value()) << "a field of a later release";
+}
+
+TEST(PointRequest, AnAgeThatDoesNotFitItsConsistencyIsLeftToProtobuf) {
+  Random random(1);
+  proto::Request request = AnyGet(&random);
+  for (const auto& [consistency, age_ms] :
+       std::vector<std::pair<int, std::uint64_t>>{{proto::Get::LINEARIZABLE, 1},
+                                                  {proto::Get::ANY_REPLICA, 1},
+                                                  {proto::Get::BOUNDED, 0},
+                                                  {proto::Get::BOUNDED, 0x1'ffff'ffff},
+                                                  {proto::Get::Consistency_MAX + 1, 0}}) {
+    request.mutable_get()->set_consistency(static_cast<proto::Get::Consistency>(consistency));
+    request.mutable_get()->set_max_age_ms(age_ms);
+    EXPECT_FALSE(DecodePointRequest(request.SerializeAsString()).has_value()) << consistency;
+  }
 }
 
 TEST(PointRequest, AnyOtherWriteIsLeftToProtobuf) {

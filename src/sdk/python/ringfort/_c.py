@@ -117,10 +117,12 @@ def _declare():
         "code_name": (ctypes.c_char_p, ctypes.c_int),
         "library_version": (ctypes.c_char_p,),
     }
-    # What touches a batch keeps the interpreter's lock, so threads may share one. None of it waits.
+    # Only these let go of the interpreter's lock: to get it back from a busy thread takes 5 ms. None of them touches a
+    # batch, so threads may share one. call_wait is only for a call that has ended.
+    slow = {"connect", "close", "call_wait_for", "get_many", "put_many", "delete_many"}
     locked = ctypes.PyDLL(library._name)
     for name, (result, *arguments) in signatures.items():
-        if name.startswith("batch_") or name == "write":
+        if name not in slow:
             setattr(library, f"ringfort_{name}", getattr(locked, f"ringfort_{name}"))
         function = getattr(library, f"ringfort_{name}")
         function.restype = result
