@@ -43,7 +43,8 @@ void Engine::NoteSpeed(const Call& call, const wire::Answer& answer) {
   const MonotonicTime now = loop_.Now();
   if (answer->has_error() &&
       answer->error().code() == static_cast<std::uint32_t>(Code::kOverloaded)) {
-    return node->window.Congested(call.asked_at, now);
+    // A refusal comes at once. What a narrower window does shows only with the next real answers.
+    return node->window.Congested(call.asked_at - node->window.latency(call.flow()), now);
   }
   if (call.flow() != Flow::kWrites) {
     constexpr std::size_t kShare = 8;

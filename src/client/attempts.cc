@@ -73,6 +73,17 @@ bool IsSlowRead(const Call& call) {
   return call.reads_data() && call.unanswered_attempts >= kTriesOfASlowRead;
 }
 
+/// So may a write, where syncs are slow (decision 0073).
+bool IsSlowWrite(const Call& call, MonotonicTime now) {
+  return call.asked->window.IsWorthWaiting(call.charged, call.asked_at, now, call.way());
+}
+
+/// So that a node which works answers something in the time limit that begins.
+void ProbeIfSlow(const Call& call, MonotonicTime now, Nodes* nodes) {
+  if (IsSlowRead(call)) return nodes->Doubt(call.asked);
+  if (IsSlowWrite(call, now)) nodes->DoubtSoon(call.asked);
+}
+
 /// How many time limits a try has at a node that answers others meanwhile. Those of a slow read
 /// double with each try, so that it ends whatever it takes, and is not begun too often.
 std::uint32_t TimeoutsOfABusyNode(const Call& call, const Tuning& tuning) {
@@ -180,7 +191,7 @@ void Engine::FillCandidates(Call* call) {
   if (call->target == Call::Target::kMetaPrimary) call->hint = meta_primary_;
 }
 
-PerFlow<Engine::QueuedCalls>& Engine::WaitingAt(const Node* node) {
+PerFlow<CallQueue>& Engine::WaitingAt(const Node* node) {
   while (waiting_.size() <= node->number) waiting_.emplace_back();
   return waiting_[node->number];
 }
@@ -189,7 +200,10 @@ void Engine::SendInTurn(Call* call, Node* node) {
   // The rest is few and small, and operators need it most when there is no room.
   if (!call->is_for_shard()) return Send(call, node);
   const std::size_t charge = Charge(*call, *node);
-  PerFlow<QueuedCalls>& waiting = WaitingAt(node);
+  if (call->unanswered_by == node && node->trust == Trust::kGood) {
+    node->window.Returned(charge, call->unanswered_since, loop_.Now(), call->way());
+  }
+  PerFlow<CallQueue>& waiting = WaitingAt(node);
   const bool in_turn =
       serving_ == node || std::ranges::all_of(kFlows, [&](Flow flow) {
         return waiting[flow].empty() || (flow != call->flow() && MayPass(*call, *node));
@@ -218,18 +232,13 @@ void Engine::WaitForRoom(Call* call, Node* node) {
   WaitingAt(node)[call->flow()].PushBack(call);
 }
 
-// Where more comes than the node takes, the oldest call is always about to end, and the node would
-// work for nobody. Then the newest goes first (Maurer, Fail at Scale, 2015, "Adaptive LIFO").
-Call* Engine::NextWaiting(QueuedCalls* waiting, const Node& node) {
-  const MonotonicTime answered_by =
-      loop_.Now() + std::min<Duration>(2 * node.window.latency(), waiting->front()->timeout / 2);
-  const bool is_late =
-      waiting->front()->deadline < answered_by && waiting->back()->deadline >= answered_by;
-  return is_late ? waiting->back() : waiting->front();
+Duration Engine::WriteLatencyOf(ShardId shard) const {
+  const Node* const primary = routing_.Primary(shard);
+  return primary == nullptr ? Duration(0) : primary->window.latency(Flow::kWrites);
 }
 
 Call* Engine::NextWithRoom(Node* node) {
-  PerFlow<QueuedCalls>& waiting = WaitingAt(node);
+  PerFlow<CallQueue>& waiting = WaitingAt(node);
   const auto has_room = [node](const Call* call) {
     return node->window.HasRoom(Charge(*call, *node), call->flow());
   };
@@ -240,7 +249,7 @@ Call* Engine::NextWithRoom(Node* node) {
   Call* passing = nullptr;
   for (const Flow flow : kFlows) {
     if (waiting[flow].empty()) continue;
-    Call* const call = NextWaiting(&waiting[flow], *node);
+    Call* const call = NextOf(waiting[flow], node->window.latency(flow), loop_.Now());
     oldest = older(oldest, call);
     if (MayPass(*call, *node) && has_room(call)) passing = older(passing, call);
   }
@@ -262,7 +271,7 @@ void Engine::ServeWaiting(Node* node) {
 }
 
 void Engine::ScatterWaiting(Node* node) {
-  QueuedCalls scattered;
+  CallQueue scattered;
   for (const Flow flow : kFlows) scattered.Splice(&WaitingAt(node)[flow]);
   while (!scattered.empty()) {
     Call* call = scattered.front();
@@ -294,7 +303,7 @@ void Engine::Send(Call* call, Node* node) {
   call->attempt_id =
       nodes_.Send(node, Stamp(call, routing_.map().version),
                   [this, call](wire::Answer&& answer) { OnAnswer(call, std::move(answer)); });
-  if (IsSlowRead(*call)) nodes_.Doubt(node);
+  ProbeIfSlow(*call, now, &nodes_);
 }
 
 Duration Engine::AttemptTimeout(const Call& call) const {
@@ -303,6 +312,12 @@ Duration Engine::AttemptTimeout(const Call& call) const {
   return patience.Whole(call.unanswered_attempts) +
          call.asked->window.AllowanceFor(call.charged, call.unanswered_attempts, call.asked_at,
                                          call.way());
+}
+
+bool Engine::AwaitsSlowPrimary(const Call& call, MonotonicTime now) const {
+  if (!IsSlowWrite(call, now)) return false;
+  const Node* const primary = routing_.Primary(ShardId(call.request.shard()));
+  return primary == nullptr || primary == call.asked;
 }
 
 void Engine::OnAttemptTimeout(Call* call) {
@@ -314,11 +329,14 @@ void Engine::OnAttemptTimeout(Call* call) {
                        received - call->received_before >= tuning_.streaming_bytes;
   const bool quiet =
       !streams && (node->answers == call->answers_before || node->trust == Trust::kUnresponsive);
-  if (call->charged > 0) node->window.Overdue(call->charged, call->asked_at, now, call->way());
-  if (streams || (!quiet && ++call->timeouts < TimeoutsOfABusyNode(*call, tuning_))) {
+  if (call->charged > 0) {
+    node->window.Overdue(call->charged, call->flow(), call->asked_at, now, call->way());
+  }
+  if (streams || (!quiet && (++call->timeouts < TimeoutsOfABusyNode(*call, tuning_) ||
+                             AwaitsSlowPrimary(*call, now)))) {
     call->answers_before = node->answers;
     call->received_before = received;
-    if (IsSlowRead(*call)) nodes_.Doubt(node);
+    ProbeIfSlow(*call, now, &nodes_);
     wheel_.Set(&call->alarm, std::min(call->deadline, now + AttemptTimeout(*call)));
     return;
   }
@@ -400,7 +418,7 @@ void Engine::FoundPrimary(ShardId shard, Node* node) {
 }
 
 void Engine::WakePaused(ShardId shard) {
-  QueuedCalls woken;
+  CallQueue woken;
   woken.Splice(&searches_[shard.value()].paused);
   while (!woken.empty()) {
     Call* call = woken.front();

@@ -143,7 +143,9 @@ void Engine::OnDeadline(Call* call) {
   if (unanswered) {
     Node* asked = call->asked;
     const bool quiet = asked->answers == call->answers_before;
-    if (call->charged > 0) asked->window.GivenUp(call->asked_at, loop_.Now(), call->way());
+    if (call->charged > 0) {
+      asked->window.GivenUp(call->flow(), call->asked_at, loop_.Now(), call->way());
+    }
     GiveTryUp(call);
     if (quiet) nodes_.Doubt(asked);
     Fail(call, {Code::kDeadlineExceeded, no_primary + asked->Name() +

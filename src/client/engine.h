@@ -29,6 +29,7 @@
 #include "base/random.h"
 #include "client/call.h"
 #include "client/call_meter.h"
+#include "client/call_queue.h"
 #include "client/channel.h"
 #include "client/nodes.h"
 #include "client/routing.h"
@@ -82,10 +83,9 @@ class Engine : private Sessions::Host {
 
  private:
   using ActiveCalls = IntrusiveList<Call, &Call::active>;
-  using QueuedCalls = IntrusiveList<Call, &Call::queued>;
   struct PrimarySearch {
     /// Their pause ends when the primary is found.
-    QueuedCalls paused;
+    CallQueue paused;
     /// The end of the last round, of any call, after which no primary was known.
     MonotonicTime in_vain_at = kNever;
   };
@@ -111,6 +111,7 @@ class Engine : private Sessions::Host {
   void Cancel(Call* call, std::string why);
   void OnSessionReady(Call* write) override { Ask(write); }
   void OnSessionRefused(Call* write, const Status& why) override { Fail(write, why); }
+  [[nodiscard]] Duration WriteLatencyOf(ShardId shard) const override;
   void StartOwn(std::unique_ptr<Call> call) override { Start(std::move(call)); }
 
   // attempts.cc: whom to ask.
@@ -126,10 +127,8 @@ class Engine : private Sessions::Host {
   void Send(Call* call, Node* node);
   /// Takes the call's try out of its node's window.
   void LeaveWindow(Call* call);
-  [[nodiscard]] PerFlow<QueuedCalls>& WaitingAt(const Node* node);
-  /// Of one flow, in which some wait.
-  [[nodiscard]] Call* NextWaiting(QueuedCalls* waiting, const Node& node);
-  /// Of all flows; null: it has no room.
+  [[nodiscard]] PerFlow<CallQueue>& WaitingAt(const Node* node);
+  /// Who goes next, of all flows; null: it has no room.
   [[nodiscard]] Call* NextWithRoom(Node* node);
   /// Sends what waits for the node, as far as there is room.
   void ServeWaiting(Node* node);
@@ -137,6 +136,8 @@ class Engine : private Sessions::Host {
   void ScatterWaiting(Node* node);
   /// How long this try may stay without an answer.
   [[nodiscard]] Duration AttemptTimeout(const Call& call) const;
+  /// A write whose node is known to be slow, and no other is known to lead.
+  [[nodiscard]] bool AwaitsSlowPrimary(const Call& call, MonotonicTime now) const;
   void OnAttemptTimeout(Call* call);
   void Pause(Call* call, const Backoff& backoff, Duration at_least = Duration::zero());
   void PauseAfterRound(Call* call);
@@ -195,7 +196,7 @@ class Engine : private Sessions::Host {
   /// By shard.
   std::deque<PrimarySearch> searches_;
   /// By Node::number: the calls that wait until the node's window has room.
-  std::deque<PerFlow<QueuedCalls>> waiting_;
+  std::deque<PerFlow<CallQueue>> waiting_;
   /// How many calls have begun to wait there.
   std::uint64_t turns_ = 0;
   /// Whose waiting calls are being sent: they pass those behind them.

@@ -112,6 +112,10 @@ void Nodes::Doubt(Node* node) {
   if (!node->watched) SendProbe(node);
 }
 
+void Nodes::DoubtSoon(Node* node) {
+  if (!node->watched) ProbeIn(node, tuning_.attempt_timeout.first / 2);
+}
+
 void Nodes::ProbeIn(Node* node, Duration wait) {
   node->watched = true;
   node->probe_timer = loop_.RunAt(loop_.Now() + wait, [this, node] { SendProbe(node); });

@@ -101,6 +101,8 @@ class Nodes {
   void Unresponsive(Node* node, const Status& why);
   /// A request was given up too early to say whether the node is silent: find out.
   void Doubt(Node* node);
+  /// The same, unless it answers something within half of the shortest try.
+  void DoubtSoon(Node* node);
 
  private:
   using ByAddress = std::map<std::string, std::unique_ptr<Node>>;

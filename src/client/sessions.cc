@@ -60,8 +60,9 @@ void Sessions::Give(Shard& shard, Call* write) {
 void Sessions::AdmitWaiting(Shard& shard) {
   // A write may end while it is admitted, and come here: the outer loop goes on.
   if (std::exchange(shard.admitting, true)) return;
-  while (!shard.waiting.empty() && HasRoomFor(shard, *shard.waiting.front())) {
-    Call* write = shard.waiting.front();
+  while (!shard.waiting.empty() && shard.session != nullptr) {
+    Call* write = NextOf(shard.waiting, host_.WriteLatencyOf(shard.session->shard), loop_.Now());
+    if (!HasRoomFor(shard, *write)) break;
     write->queued.Leave();
     Give(shard, write);
   }
@@ -139,7 +140,7 @@ void Sessions::OnOpened(ShardId shard_id, const Result<proto::Response>& answer)
     if (!shard.waiting.empty()) Open(shard_id);
     return;
   }
-  Queue refused;
+  CallQueue refused;
   refused.Splice(&shard.waiting);
   while (!refused.empty()) {
     Call* write = refused.front();

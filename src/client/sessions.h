@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "client/call.h"
+#include "client/call_queue.h"
 #include "client/sequence_window.h"
 #include "client/tuning.h"
 #include "env/loop.h"
@@ -38,6 +39,8 @@ class Sessions {
     virtual void OnSessionReady(Call* write) = 0;
     /// There will be no session for it.
     virtual void OnSessionRefused(Call* write, const Status& why) = 0;
+    /// What a write has lately taken at its primary; zero: unknown.
+    [[nodiscard]] virtual Duration WriteLatencyOf(ShardId shard) const = 0;
     /// Starts a call of the sessions' own.
     virtual void StartOwn(std::unique_ptr<Call> call) = 0;
   };
@@ -60,7 +63,6 @@ class Sessions {
   [[nodiscard]] Status OpeningTrouble(ShardId shard) const;
 
  private:
-  using Queue = IntrusiveList<Call, &Call::queued>;
   struct Shard {
     std::shared_ptr<Session> session;
     /// In its place: one that was idle for long, until the shard says whether it still has it.
@@ -69,7 +71,7 @@ class Sessions {
     const Call* opening = nullptr;
     /// Why the last attempt to open one failed; ok once one did not.
     Status trouble;
-    Queue waiting;
+    CallQueue waiting;
     /// AdmitWaiting is at work.
     bool admitting = false;
   };

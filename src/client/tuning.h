@@ -39,9 +39,10 @@ struct WindowTuning {
   std::size_t bytes_most = std::size_t{32} << 20;
   /// An answer that takes so much longer than the shortest one says that too much is on its way.
   Duration delay_max = std::chrono::milliseconds(100);
-  /// Writes that a narrower window makes no quicker may take so long. Well below the time after
-  /// which a busy primary is asked again.
+  /// Writes that a narrower window makes no quicker may take so long; and so long where their
+  /// answers come in bursts, as those of slow syncs do.
   Duration slow_write_max = std::chrono::milliseconds(600);
+  Duration bursty_write_max = std::chrono::milliseconds(3000);
   /// Of a request from here on, the time that its own bytes take is reckoned, and little more is
   /// allowed: a few of them fill a node, and everybody else waits behind them.
   std::size_t large_bytes = std::size_t{128} << 10;

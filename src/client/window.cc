@@ -43,7 +43,7 @@ void Window::Ended(std::size_t bytes, Flow flow) {
 void Window::Quick(std::size_t bytes, Flow flow, MonotonicTime sent_at, MonotonicTime now,
                    Way way) {
   const Duration took = now - sent_at;
-  latency_ = took;
+  latency_[flow] = took;
   if (IsLarge(bytes)) {
     large_latency_ = took;
     large_answered_at_ = now;
@@ -61,10 +61,15 @@ void Window::Quick(std::size_t bytes, Flow flow, MonotonicTime sent_at, Monotoni
   if (!is_lone_page && IsSlowForItsSize(bytes, took, way)) {
     return Shrink(sent_at, now, /*requests_too=*/false);
   }
+  if (is_slow) writes_.NoteExpected(/*had_room=*/!used_up_[flow], now);
   if (!std::exchange(used_up_[flow], false)) return;
   const auto size = static_cast<double>(bytes);
   const double safe = SafeGrowth(took);
-  if (is_slow) return Grow(safe, safe * size);  // It has shrunk in vain.
+  if (is_slow) {
+    // It has shrunk in vain. A queue would use up half of the headroom in a round trip.
+    const double growth = std::max(safe, std::min(1.0, 0.5 * writes_.Headroom(took) / took));
+    return Grow(growth, growth * size);
+  }
   Grow(requests_max_ < requests_known_good_ ? 1 : std::min(kRequestsStep / requests_max_, safe),
        bytes_max_ < bytes_known_good_ ? size : kBytesStep * size / bytes_max_);
 }
@@ -111,6 +116,17 @@ bool Window::IsSlowForItsSize(std::size_t bytes, Duration took, Way way) const {
 
 void Window::Congested(MonotonicTime sent_at, MonotonicTime now) {
   Shrink(sent_at, now, /*requests_too=*/true);
+}
+
+void Window::Overdue(std::size_t bytes, Flow flow, MonotonicTime sent_at, MonotonicTime now,
+                     Way way) {
+  latency_[flow] = std::max(latency_[flow], now - sent_at);
+  if (!IsSmallWrite(bytes, way) || !writes_.IsExpected(sent_at, now)) Congested(sent_at, now);
+}
+
+void Window::GivenUp(Flow flow, MonotonicTime sent_at, MonotonicTime now, Way way) {
+  latency_[flow] = std::max(latency_[flow], now - sent_at);
+  if (IsSlow(now - sent_at, way)) Congested(sent_at, now);
 }
 
 void Window::Shrink(MonotonicTime sent_at, MonotonicTime now, bool requests_too) {

@@ -61,13 +61,17 @@ class Window {
   /// A request sent at `sent_at` was refused as too much.
   void Congested(MonotonicTime sent_at, MonotonicTime now);
   /// It had no answer within its time limit.
-  void Overdue(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way) {
-    if (!IsSmallWrite(bytes, way) || !writes_.IsExpected(sent_at, now)) Congested(sent_at, now);
-  }
-
+  void Overdue(std::size_t bytes, Flow flow, MonotonicTime sent_at, MonotonicTime now, Way way);
   /// A request sent at `sent_at` is not waited for any more. Before its Ended().
-  void GivenUp(MonotonicTime sent_at, MonotonicTime now, Way way) {
-    if (IsSlow(now - sent_at, way)) Congested(sent_at, now);
+  void GivenUp(Flow flow, MonotonicTime sent_at, MonotonicTime now, Way way);
+  /// A request that has had no answer here since `sent_at` is to be sent here again.
+  void Returned(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way) {
+    if (IsSmallWrite(bytes, way)) writes_.NoteReturn(sent_at, now);
+  }
+  /// Writes are slow here, and this is one: see WriteLatency::IsWorthWaiting.
+  [[nodiscard]] bool IsWorthWaiting(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now,
+                                    Way way) const {
+    return IsSmallWrite(bytes, way) && writes_.IsWorthWaiting(sent_at, now);
   }
 
   /// How long the node may need for what is on its way to it, beside the usual.
@@ -77,8 +81,8 @@ class Window {
   [[nodiscard]] Duration AllowanceFor(std::size_t bytes, std::uint32_t unanswered,
                                       MonotonicTime sent_at, Way way) const;
 
-  /// How long the last answer took.
-  [[nodiscard]] Duration latency() const { return latency_; }
+  /// How long the flow's last answer took, or one was waited for since.
+  [[nodiscard]] Duration latency(Flow flow) const { return latency_[flow]; }
   [[nodiscard]] std::size_t requests() const { return requests_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
@@ -131,8 +135,8 @@ class Window {
   std::size_t requests_peak_ = 0;
   std::size_t bytes_peak_ = 0;
   PerFlow<bool> used_up_;
-  Duration latency_{0};
-  /// The same of the last large one, for half a minute after `large_answered_at_`.
+  PerFlow<Duration> latency_;
+  /// How long the last large answer took, for half a minute after `large_answered_at_`.
   Duration large_latency_{0};
   MonotonicTime large_answered_at_ = kNever;
   /// Of all answers; of those that have waited for the log; and of these while little was on its

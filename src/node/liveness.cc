@@ -51,6 +51,7 @@ Liveness::Liveness(LivenessOptions options, NodeId self, BootNumber boot, Servic
 
 void Liveness::SetPeers(const std::vector<NodeId>& nodes) {
   clock_.SetPeers(nodes);
+  stall_limit_.SetPeers(nodes);
   for (const auto& [node, peer] : peers()) {
     peer->linked = std::find(nodes.begin(), nodes.end(), node) != nodes.end();
     if (!peer->linked) peer->connected = false;
@@ -212,6 +213,8 @@ void Liveness::RebuildLists(MonotonicTime now) {
 void Liveness::SendAll() {
   const MonotonicTime now = services_.control->Now();
   RebuildLists(now);
+  // After the lists: where the limit falls, primaries step down before they are unlisted.
+  stall_limit_.Look(services_.log->stalled_for(), now);
   const std::uint64_t wall_us = clock_.Look(now);
   for (const auto& [node, peer] : peers()) {
     if (peer->linked) SendTo(peer.get(), wall_us);
@@ -243,6 +246,7 @@ void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
   heartbeat->set_list_version(peer->version);
   heartbeat->set_shutting_down(shutting_down_);
   heartbeat->set_wall_us(wall_us);
+  heartbeat->set_log_wait_ms(CountOf<std::chrono::milliseconds>(stall_limit_.own_wait()));
   if (peer->acknowledged_version != peer->version) {
     heartbeat->set_has_list(true);
     for (const auto& [shard, term] : *peer->list) {
@@ -328,6 +332,7 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   peer->room = static_cast<storage::DiskRoom>(std::min(heartbeat.disk_room(), kWorst));
   const MonotonicTime now = services_.control->Now();
   clock_.Hear(from.node, heartbeat.wall_us(), now);
+  stall_limit_.Hear(from.node, std::chrono::milliseconds(heartbeat.log_wait_ms()), now);
   peer->their_lease =
       std::max<Duration>(std::chrono::milliseconds(heartbeat.promise_ms()), kLeaseMin);
   const Duration promise =

@@ -20,6 +20,7 @@
 #include "env/transport.h"
 #include "node/cluster_clock.h"
 #include "node/shard_loop.h"
+#include "node/stall_limit.h"
 #include "replica/liveness_cell.h"
 #include "ringfort/peer.pb.h"
 #include "storage/disk_room.h"
@@ -50,7 +51,7 @@ class Liveness {
     /// shard -> its loop: shard modulo their number.
     std::vector<ShardLoop*> loops;
     storage::LogStore* log;
-    /// How long a log write may take before this node answers for nothing.
+    /// How long a log write may take before this node answers for nothing, at least.
     Duration stall_max;
     /// The room on this node's disks.
     std::function<storage::DiskRoom()> own_room;
@@ -82,6 +83,8 @@ class Liveness {
   [[nodiscard]] Duration RoundTripTo(NodeId node) const;
   /// The room on that node's disks, as it said last. Any thread.
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const;
+  /// How long a log write may take as things are. Any thread.
+  [[nodiscard]] Duration stall_limit() const { return stall_limit_.get(); }
 
   void OnConnected(const env::PeerIdentity& peer);
   void OnProcessDown(const env::PeerIdentity& gone);
@@ -172,9 +175,7 @@ class Liveness {
   void SendHeldAck(Peer* peer);
   void RebuildLists(MonotonicTime now);
   [[nodiscard]] std::vector<bool> HangingLoops(MonotonicTime now) const;
-  [[nodiscard]] bool DiskStalled() const {
-    return services_.log->stalled_for() > services_.stall_max;
-  }
+  [[nodiscard]] bool DiskStalled() const { return services_.log->stalled_for() > stall_limit(); }
   [[nodiscard]] std::size_t LoopOf(ShardId shard) const {
     return shard.value() % services_.loops.size();
   }
@@ -191,6 +192,7 @@ class Liveness {
   const BootNumber boot_;
   const Services services_;
   ClusterClock clock_;
+  StallLimit stall_limit_{services_.stall_max};
   /// The newest of tables_. The ones before stay, for whoever still reads them: nodes join seldom.
   std::atomic<const PeerTable*> table_;
   std::vector<std::unique_ptr<const PeerTable>> tables_;

@@ -131,6 +131,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   [[nodiscard]] bool IsShuttingDown(NodeId node) const override {
     return liveness_->IsShuttingDown(node);
   }
+  [[nodiscard]] Duration stall_limit() const override { return liveness_->stall_limit(); }
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const override {
     return node == self_.node ? disk_.room() : liveness_->RoomOf(node);
   }

@@ -49,6 +49,7 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
   };
   services.promised_until = [this](NodeId node) { return owner_->PromisedUntil(node); };
   services.is_shutting_down = [this](NodeId node) { return owner_->IsShuttingDown(node); };
+  services.stall_limit = [this] { return owner_->stall_limit(); };
   services.room_of = [this](NodeId node) { return owner_->RoomOf(node); };
   services.time_of_day = [this](MonotonicTime now) { return owner_->ReadTimeOfDay(now); };
   services.say = [this](ShardId shard, const std::string& line) {

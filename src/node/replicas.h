@@ -46,6 +46,7 @@ class Replicas {
     /// Until when this node has promised that one not to elect another.
     [[nodiscard]] virtual MonotonicTime PromisedUntil(NodeId node) const = 0;
     [[nodiscard]] virtual bool IsShuttingDown(NodeId node) const = 0;
+    [[nodiscard]] virtual Duration stall_limit() const = 0;
     /// Of this node, too.
     [[nodiscard]] virtual storage::DiskRoom RoomOf(NodeId node) const = 0;
     [[nodiscard]] virtual replica::TimeOfDay ReadTimeOfDay(MonotonicTime now) const = 0;

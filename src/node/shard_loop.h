@@ -119,6 +119,9 @@ class ShardLoop final : public replica::Host {
     replica::AwaitedReplays awaited_replays = {};
     /// Thread-safe.
     std::function<bool(NodeId)> is_shutting_down = [](NodeId) { return false; };
+    /// Where it is above stall_max, primaries stay for so long [liveness.common-stall].
+    /// Thread-safe.
+    std::function<Duration()> stall_limit = [] { return Duration(0); };
     std::shared_ptr<ApplyCounts> applies = std::make_shared<ApplyCounts>();
     /// store_stalled_for() has left zero, or has come back to it.
     std::function<void(bool stalled)> on_store_stall = [](bool) {};

@@ -30,9 +30,13 @@ void ShardLoop::Watch() {
 }
 
 MonotonicTime ShardLoop::StepDownWhenStalled(MonotonicTime now) {
-  const Duration left = options_.stall_max - services_.log->stalled_for();
+  const Duration waited = services_.log->stalled_for();
   // Without slack: no append shall follow the heartbeat that unlists the shard.
-  if (left >= Duration(0)) return now + left + std::chrono::microseconds(1);
+  const MonotonicTime began = now - waited + std::chrono::microseconds(1);
+  if (waited <= options_.stall_max) return began + options_.stall_max;
+  // That limit may fall with any heartbeat.
+  const Duration limit = services_.stall_limit();
+  if (waited <= limit) return std::min(began + limit, now + options_.timer_slack);
   ForEach([now](replica::Replica& replica) {
     if (replica.raft().role() == raft::Role::kPrimary) replica.StepDown(now);
   });

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 
@@ -9,6 +10,12 @@
 #include "base/time.h"
 
 namespace ringfort::replica {
+
+/// What a read asks for, but at most a day: nobody means more, and no sum overflows.
+inline Duration MaxAge(std::uint64_t asked_ms) {
+  constexpr std::uint64_t kDayMs = 86'400'000;
+  return std::chrono::milliseconds(std::min(asked_ms, kDayMs));
+}
 
 /// A primary with a lease says up to where everything is committed. Once that is applied here,
 /// these data hold all that was acknowledged until the question left: the one moment that both

@@ -1,5 +1,4 @@
 // Reads that a follower answers by itself: they may be old, and say how old at most.
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -13,9 +12,7 @@ namespace {
 constexpr Duration kProofMax = std::chrono::milliseconds(50);
 
 Duration MaxAgeOf(const proto::Request& read) {
-  const std::uint64_t ms = read.has_get() ? read.get().max_age_ms() : read.scan().max_age_ms();
-  constexpr std::uint64_t kDayMs = 86'400'000;  // Nobody means more, and no sum overflows.
-  return std::chrono::milliseconds(std::min(ms, kDayMs));
+  return MaxAge(read.has_get() ? read.get().max_age_ms() : read.scan().max_age_ms());
 }
 
 }  // namespace

@@ -7,13 +7,6 @@
 #include "replica/replica.h"
 
 namespace ringfort::replica {
-namespace {
-
-constexpr Duration kTellPause = std::chrono::seconds(1);
-// So long a turn to be repaired is held without a transfer that gets on; then others have theirs.
-constexpr Duration kPatience = std::chrono::seconds(10);
-
-}  // namespace
 
 void Replica::NoteDamage(const Status& status) {
   damage_ = status.message();
@@ -55,25 +48,12 @@ void Replica::ContinueRepair(MonotonicTime now) {
   if (damage_.empty()) return;
   if (!damage_said_) SayDamage();
   if (raft_.role() == raft::Role::kPrimary) {
-    repair_slot_.reset();
+    repair_slot_.Release();
     HandOver(nullptr, now);
     return;
   }
-  // Without its turn nothing is asked for, and what is left of an earlier offer may have no sender.
-  const bool gets_on = repair_slot_ != nullptr && (import_ != nullptr || IsReceiving());
-  if (gets_on) repair_slot_at_ = now;
-  if (repair_slot_ == nullptr && now >= repair_slot_at_ + kPatience) {
-    repair_slot_ = host_->TakeRepairSlot();
-    repair_slot_at_ = repair_slot_ == nullptr ? repair_slot_at_ : now;
-    told_damage_at_ = repair_slot_ == nullptr ? told_damage_at_ : kNever;
-  } else if (repair_slot_ != nullptr && now - repair_slot_at_ >= kPatience) {
-    repair_slot_.reset();
-    repair_slot_at_ = now;
-    told_damage_at_ = kNever;
-  }
-  if (told_damage_at_ != kNever && now - told_damage_at_ < kTellPause) return;
-  told_damage_at_ = now;
-  raft_.OnDamaged(repair_slot_ != nullptr);
+  if (!repair_slot_.Update(import_ != nullptr || IsReceiving(), now, host_)) return;
+  raft_.OnDamaged(repair_slot_.is_held());
   host_->Wake(this);
 }
 
@@ -101,7 +81,7 @@ std::string Replica::RepairWaitsFor() const {
   if (import_ != nullptr || IsReceiving()) return "";
   if (raft_.role() == raft::Role::kPrimary) return "a whole copy that has caught up, to lead";
   if (LacksRoomForRepair()) return "room on its disk";
-  if (repair_slot_ == nullptr) return "its turn: a node repairs one copy at a time";
+  if (!repair_slot_.is_held()) return "its turn: a node repairs one copy at a time";
   return "a snapshot of a whole primary";
 }
 

@@ -123,15 +123,12 @@ void Replica::SubmitRead(Request read) {
   if (!HasRoomForRead()) {
     return read.reply(OverloadedResponse("too many reads wait for this shard (slow down)"));
   }
-  const bool leads = raft_.role() == raft::Role::kPrimary;
-  const bool is_bounded = IsBounded(read.body) && !leads;
+  const bool is_bounded = IsBounded(read.body) && raft_.role() != raft::Role::kPrimary;
   if (!FromAnyReplica(read.body) && !is_bounded) {
     reads_.Add(ReadQueue::Wait::kTurn, std::move(read));
     return host_->Wake(this);
   }
-  if (raft_.diverged() || (!damage_.empty() && !leads)) {
-    return read.reply(NotPrimary(Effect::kNotApplied));
-  }
+  if (RefusesStaleReads()) return read.reply(NotPrimary(Effect::kNotApplied));
   const MonotonicTime begin = host_->Now();
   read.way = ReadWay::kReplica;
   if (is_bounded) {
@@ -140,6 +137,10 @@ void Replica::SubmitRead(Request read) {
     AnswerNow(std::move(read), begin);
   }
   NoteBusy(begin, host_->Now());
+}
+
+bool Replica::RefusesStaleReads() const {
+  return raft_.diverged() || (is_damaged() && raft_.role() != raft::Role::kPrimary);
 }
 
 bool Replica::MayReadAtOnce() const {
@@ -157,8 +158,8 @@ std::optional<ReadWay> Replica::WayOf(const wire::PointRequest& get, MonotonicTi
   if (get.consistency != proto::Get::ANY_REPLICA && !is_bounded) {
     return MayReadApplied(now) ? std::optional(ReadWay::kLease) : std::nullopt;
   }
-  if (raft_.diverged() || is_damaged()) return std::nullopt;
-  if (is_bounded && !age_.IsWithin(std::chrono::milliseconds(get.max_age_ms), now)) {
+  if (RefusesStaleReads()) return std::nullopt;
+  if (is_bounded && !age_.IsWithin(MaxAge(get.max_age_ms), now)) {
     return std::nullopt;
   }
   return ReadWay::kReplica;

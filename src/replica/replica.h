@@ -25,12 +25,14 @@
 #include "raft/raft.h"
 #include "replica/age_proof.h"
 #include "replica/apply_lag.h"
+#include "replica/effects.h"
 #include "replica/host.h"
 #include "replica/liveness_cell.h"
 #include "replica/load_meter.h"
 #include "replica/opening_rate.h"
 #include "replica/read_queue.h"
 #include "replica/reader.h"
+#include "replica/repair_slot.h"
 #include "replica/replay_spread.h"
 #include "replica/request.h"
 #include "replica/shard_checksummer.h"
@@ -46,31 +48,6 @@
 #include "storage/shard_store.h"
 
 namespace ringfort::replica {
-
-class Replica;
-
-/// What replicas want done, gathered over a turn.
-struct Effects {
-  struct Outgoing {
-    NodeId to;
-    ShardId shard;
-    raft::Message message;
-  };
-  std::vector<Outgoing> messages;
-  std::vector<storage::LogUpdate> updates;
-  /// Whom to tell by OnStored once `updates` are synced.
-  struct Stored {
-    std::shared_ptr<Replica> replica;
-    std::uint64_t persist_id;
-  };
-  std::vector<Stored> stored;
-  /// Followers that wait for a call of ApplyBatch, the oldest first [log.apply-later].
-  struct QueuedApply {
-    ShardId shard;
-    MonotonicTime since;
-  };
-  std::vector<QueuedApply> applies;
-};
 
 struct ReplicaOptions {
   raft::Options raft;
@@ -328,6 +305,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// The same for a get of any consistency, and why they do.
   [[nodiscard]] std::optional<ReadWay> WayOf(const wire::PointRequest& get,
                                              MonotonicTime now) const;
+  /// Its data may be wrong, so that it sends even a read of any age elsewhere.
+  [[nodiscard]] bool RefusesStaleReads() const;
   void StartReads(MonotonicTime now);
   void FinishReads(MonotonicTime now);
   void AnswerNow(Request request, MonotonicTime now);
@@ -499,10 +478,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   /// Why its data cannot be read; empty as long as all that was read was whole.
   std::string damage_;
   bool damage_said_ = false;
-  /// Damaged: the turn to be repaired; when that was taken, let go of, or last of use.
-  std::shared_ptr<const void> repair_slot_;
-  MonotonicTime repair_slot_at_ = kNever;
-  MonotonicTime told_damage_at_ = kNever;
+  RepairSlot repair_slot_;
   /// What the snapshot that was offered last takes, and whether there was no room for it.
   std::uint64_t repair_bytes_ = 0;
   bool no_room_for_repair_ = false;

@@ -247,7 +247,7 @@ void Replica::Install(const Import& import, std::vector<raft::Entry> kept) {
 void Replica::FinishInstall(std::uint64_t stored) {
   if (!replaced_ || replaced_->persist_id == 0 || stored < replaced_->persist_id) return;
   const Replaced replaced = *std::exchange(replaced_, std::nullopt);
-  repair_slot_.reset();
+  repair_slot_.Release();
   if (replaced.damaged) {
     host_->Say(*this, "repaired: it has whole data again, and is the member that it was");
     host_->DropRepaired(replaced.name, replaced.data);

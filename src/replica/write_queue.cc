@@ -130,6 +130,14 @@ void WriteQueue::GiveUpMakingRoom(const proto::Response& why, MonotonicTime now)
   }
 }
 
+bool WriteQueue::IsTooLongFor(MonotonicTime deadline, MonotonicTime now) const {
+  // A shorter wait is more likely one slow sync than a queue.
+  constexpr Duration kWaitMin = std::chrono::milliseconds(50);
+  if (proposed_.empty()) return false;
+  const Duration waited = now - proposed_.front().times.proposed;
+  return waited > kWaitMin && now + waited > deadline;
+}
+
 void WriteQueue::Expire(MonotonicTime now) {
   for (PendingWrite& write : proposed_) {
     if (!write.reply || now < write.deadline) continue;

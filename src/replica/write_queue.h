@@ -74,6 +74,8 @@ class WriteQueue {
   [[nodiscard]] std::optional<PendingWrite> TakeApplied(LogIndex index, std::size_t work_bytes,
                                                         MonotonicTime now);
 
+  /// A write that is proposed now is not likely to be answered by `deadline` [node.admission].
+  [[nodiscard]] bool IsTooLongFor(MonotonicTime deadline, MonotonicTime now) const;
   /// Answers writes whose deadline has passed [node.deadline], but for held ones.
   void Expire(MonotonicTime now);
   /// The first at which Expire answers one; `now` while some are not proposed.

@@ -1094,6 +1094,14 @@ std::vector<Sample> BadDisks() {
   return samples;
 }
 
+std::vector<Sample> LogWait() {
+  std::vector<Sample> samples;
+  proto::PeerMessage peer;
+  peer.mutable_heartbeat()->set_log_wait_ms(700);
+  Add(&samples, "peer/heartbeat/log_wait", peer);
+  return samples;
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
@@ -1104,7 +1112,7 @@ std::vector<Release> Releases() {
           {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()},
           {"0.8.0", SaltedSegments()},     {"0.9.0", Envelopes()},
           {"0.9.1", ApplyBacklog()},       {"0.10.0", SessionGrace()},
-          {"0.11.0", BadDisks()}};
+          {"0.11.0", BadDisks()},          {"0.11.1", LogWait()}};
 }
 
 std::vector<Sample> LevelOne() {

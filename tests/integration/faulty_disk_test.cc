@@ -19,6 +19,10 @@ using std::chrono::seconds;
 using testing::HasSubstr;
 using Clock = std::chrono::steady_clock;
 
+bool LeadsAsPlanned(const NodeSummaryView& node) {
+  return node.ready && node.primaries == node.primaries_planned;
+}
+
 class FaultyDisk : public Accounting {
  protected:
   void SetUp() override {
@@ -116,8 +120,7 @@ TEST_F(FaultyDisk, ThatIsSlowHandsItsShardsOver) {
       return state.ok() && holds(state->nodes.at(1));
     });
   };
-  ASSERT_TRUE(is_soon(
-      [](const auto& node) { return node.ready && node.primaries == node.primaries_planned; }));
+  ASSERT_TRUE(is_soon(LeadsAsPlanned));
   own.SlowSyncs(milliseconds(150));
   ASSERT_TRUE(is_soon([&](const auto& node) {
     return node.slow_sync >= milliseconds(20) && ServedWithout(admin, 2);
@@ -129,6 +132,22 @@ TEST_F(FaultyDisk, ThatIsSlowHandsItsShardsOver) {
   StopWriters();
   ASSERT_TRUE(Eventually(seconds(30), [this] { return CaughtUp(); }));
   Account();
+}
+
+// [liveness.common-stall]
+TEST_F(FaultyDisk, ThatIsAsSlowAsTheOthersKeepsItsShards) {
+  Client client = cluster_.Connect(seconds(20));
+  ASSERT_TRUE(Eventually(seconds(60), [&] {
+    const auto state = client.ClusterState();
+    return state.ok() && std::ranges::all_of(state->nodes, LeadsAsPlanned);
+  }));
+  ASSERT_TRUE(client.Put("key", "before").ok());
+  machine_.SlowSyncs(milliseconds(1000));
+  const auto put = client.Put("key", "during");
+  ASSERT_TRUE(put.ok()) << put.status().ToString();
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(client.Get(std::to_string(i)).status().code(), Code::kNotFound);
+  }
 }
 
 TEST_F(FaultyDisk, ThatFailsASyncStopsTheNode) {

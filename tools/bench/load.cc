@@ -172,7 +172,7 @@ class Lane {
           stops_.wait_until(lock, begin, [this] { return stopped_; });
           now = Clock::now();
         }
-        if (stopped_) {
+        if (IsOver(now)) {
           const std::chrono::duration<double> behind = std::max(now, begin) - begin;
           answered_.not_begun =
               static_cast<std::uint64_t>(behind.count() * options_.rate) / options_.clients;
@@ -288,9 +288,12 @@ class Lane {
     // The library refuses those inside the call, and the next one, too: the stack would overflow.
     const bool is_hopeless =
         status.code() == Code::kTooLarge || status.code() == Code::kInvalidArgument;
-    // Among hundreds of busy threads, the one that stops them may be late by many seconds.
-    return !stopped_ && !is_hopeless && options_.rate == 0 &&
-           now < counted_from_ + options_.duration;
+    return !IsOver(now) && !is_hopeless && options_.rate == 0;
+  }
+
+  /// Under mutex_. Among hundreds of busy threads, the one that stops them may be late.
+  [[nodiscard]] bool IsOver(Clock::time_point now) const {
+    return stopped_ || now >= counted_from_ + options_.duration;
   }
 
   const LoadOptions options_;
@@ -367,6 +370,7 @@ LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
     lanes.push_back(std::make_unique<Lane>(std::move(client), options, lanes.size(), &keys));
   }
   const cli::Interrupt interrupt;
+  PreferShortSlices();  // Else the lanes' threads, which have them, always come first.
   const Clock::time_point counted_from = Clock::now() + options.warmup;
   const Clock::time_point end = counted_from + options.duration;
   const Clock::duration interval =

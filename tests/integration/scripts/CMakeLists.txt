@@ -24,7 +24,8 @@ if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
   add_test(NAME quickstart COMMAND ${PROJECT_SOURCE_DIR}/scripts/quickstart)
   # Those of cluster-configs/local-3.textproto.
   set(on_fixed_ports bench_program bench_script bench_script_timed on_a_terminal readme_tour quickstart tools_on_a_cluster)
-  set_tests_properties(${on_fixed_ports} PROPERTIES RESOURCE_LOCK fixed_ports)
+  # One after the other they take minutes, so by their cost they begin early.
+  set_tests_properties(${on_fixed_ports} PROPERTIES RESOURCE_LOCK fixed_ports COST 500)
   set_tests_properties(${on_fixed_ports} build_script cluster_script PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT RINGFORT_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
   ringfort_schedule(WAITS ${on_fixed_ports} build_script cluster_script)

@@ -75,6 +75,11 @@ class TimedTest(unittest.TestCase):
             self.assertGreaterEqual(sum(interval["ok"] > 0 for interval in ran["intervals"]), 6)
             self.assertAlmostEqual(ran["ops_per_second"], 10, delta=2)
 
+    def test_many_clients_that_cannot_keep_their_rate_end_in_time(self):
+        with Cluster(shards=4) as cluster:
+            ran = cluster.Bench("get", "--keys=200", "--rate=10000000", "--clients=100", "--outstanding=1000", "--warmup=1ms", "--seconds=1s")
+            self.assertLess(ran["seconds"], 4)
+
     def test_a_rate_that_the_program_cannot_keep_is_said(self):
         with Cluster(shards=4) as cluster:
             ran = cluster.Bench("get", "--keys=200", "--rate=10000000", "--warmup=1s", "--seconds=300ms")

@@ -28,6 +28,14 @@ class WindowTest : public testing::Test {
     return sent;
   }
 
+  /// The same for writes of a queue, whose answers come without a pause.
+  void SteadyRound(Duration took) {
+    for (Duration passed = 10ms; passed < took; passed += 10ms) {
+      window_.Quick(100, Flow::kWrites, now_ + passed - took, now_ + passed, Window::Way::kLog);
+    }
+    Round(100, took, Window::Way::kLog);
+  }
+
   WindowTuning tuning_;
   Window window_{tuning_};
   MonotonicTime now_{1s};
@@ -62,8 +70,24 @@ TEST_F(WindowTest, AWriteThatWaitsForTheSyncBeforeItsOwnIsNotTakenForAQueue) {
   window_.Alone(230ms, now_);
   for (int i = 0; i < 10; ++i) Round(100, 460ms, Window::Way::kLog);
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_most);
-  for (int i = 0; i < 32; ++i) Round(100, 690ms, Window::Way::kLog);
+  for (int i = 0; i < 32; ++i) SteadyRound(690ms);
   EXPECT_EQ(Round(100, 460ms, Window::Way::kLog), tuning_.requests_least);
+}
+
+TEST_F(WindowTest, LongWritesAreExpectedWhereTheirAnswersComeInBursts) {
+  Round(100, 1ms, Window::Way::kLog);
+  for (int i = 0; i < 20; ++i) Round(100, 690ms, Window::Way::kLog);
+  EXPECT_EQ(Round(100, 690ms, Window::Way::kLog), tuning_.requests_most);
+}
+
+// The run: each put was sent just before its deadline. So none was answered, and none told how long
+// a put takes.
+TEST_F(WindowTest, AFlowsLatencyGrowsByTriesWithoutAnAnswer) {
+  window_.GivenUp(Flow::kWrites, now_, now_ + 30ms, Window::Way::kLog);
+  window_.Quick(100, Flow::kGets, now_, now_ + 1ms);
+  EXPECT_EQ(window_.latency(Flow::kWrites), 30ms);
+  window_.Overdue(100, Flow::kWrites, now_, now_ + 300ms, Window::Way::kLog);
+  EXPECT_EQ(window_.latency(Flow::kWrites), 300ms);
 }
 
 TEST_F(WindowTest, WritesThatGetQuickerAsItShrinksHaveStoodInAQueue) {
@@ -217,35 +241,88 @@ TEST_F(BusyNode, EachAnswerWidensTheWindowWhileCallsWait) {
 /// Each sync has begun to take so many milliseconds for shard 0. Its node leads shard 1, too.
 class SlowSyncs : public ClientFixture, public testing::WithParamInterface<int> {
  protected:
-  /// 2,000 puts a second for 10 s, to so many shards. Expects each to be sent once, and stored.
-  void PutSteadily(std::uint32_t shards) {
+  void SetUp() override {
+    ClientFixture::SetUp();
     cluster_.SetPrimaries(1);
-    const std::array keys{KeyIn(0), KeyIn(1)};
-    for (const std::string& key : keys) Await(Put(key, "v"));
-    cluster_.arrivals.clear();
+    for (const std::uint32_t shard : {0, 1}) Await(Put(KeyIn(shard), "v"));
     const Duration sync = std::chrono::milliseconds(GetParam());
     cluster_.service_time = [this, sync](std::uint32_t, const proto::Request& request) {
       const MonotonicTime now = loop_.Now();
-      return request.shard() == 0 ? NextMultiple(now, sync) + sync - now : Duration(0);
+      const bool is_slow = request.has_write() && request.shard() == 0;
+      return is_slow ? NextMultiple(now, sync) + sync - now : Duration(0);
     };
-    std::vector<Handle<Result<Version>>> puts;
-    for (std::uint32_t i = 0; i < 20'000; ++i) {
-      puts.push_back(Put(keys.at(i % shards), "v", {.timeout = 4s}));
-      loop_.RunFor(500us);
-    }
-    EXPECT_EQ(std::ranges::count_if(puts, [this](const auto& put) { return !Wait(put).ok(); }), 0);
-    EXPECT_EQ(cluster_.CountArrivals(IsWrite), puts.size());
   }
+  /// Puts for 10 s, to so many shards. Returns how many failed.
+  std::ptrdiff_t PutSteadily(std::uint32_t shards) {
+    const std::array keys{KeyIn(0), KeyIn(1)};
+    cluster_.arrivals.clear();
+    std::vector<Handle<Result<Version>>> puts;
+    for (std::uint32_t i = 0; i < 10 * per_second_; ++i) {
+      puts.push_back(Put(keys.at(i % shards), "v", {.timeout = timeout_}));
+      loop_.RunFor(Duration(1s) / per_second_);
+    }
+    return std::ranges::count_if(puts, [this](const auto& put) { return !Wait(put).ok(); });
+  }
+  void ExpectEachSentOnceAndStored(std::uint32_t shards) {
+    EXPECT_EQ(PutSteadily(shards), 0);
+    EXPECT_EQ(cluster_.CountArrivals(IsWrite), 10 * per_second_);
+  }
+
+  std::uint32_t per_second_ = 2000;
+  std::chrono::milliseconds timeout_ = 4s;
 };
 INSTANTIATE_TEST_SUITE_P(Milliseconds, SlowSyncs, testing::Values(100, 140));
 
 // The run: the window fell to its least, and most puts ended in the client's own queue.
 TEST_P(SlowSyncs, OfANodeCostNoThroughput) {
-  PutSteadily(1);
+  ExpectEachSentOnceAndStored(1);
 }
 
 TEST_P(SlowSyncs, OfOneShardCostNoThroughput) {
-  PutSteadily(2);
+  ExpectEachSentOnceAndStored(2);
+}
+
+// The run: puts waited for a sequence number until their time was nearly over. All were sent, and
+// none was answered in time.
+TEST_P(SlowSyncs, AShardThatIsOfferedTooMuchStillServesWhatItCan) {
+  const auto capacity = static_cast<std::uint32_t>(SequenceWindow::kSpan) * 1000 / (2 * GetParam());
+  per_second_ = 2 * capacity;
+  timeout_ = 1s;
+  EXPECT_GT(10 * per_second_ - PutSteadily(1), 7 * capacity);
+}
+
+/// A write takes longer than a try may.
+class VerySlowSyncs : public SlowSyncs {};
+INSTANTIATE_TEST_SUITE_P(Milliseconds, VerySlowSyncs, testing::Values(200, 350, 700));
+
+// The run: between two syncs the node counted as silent. Each put was sent again and again, and the
+// window stayed at its least for a minute.
+TEST_P(VerySlowSyncs, CostThroughputOnlyAtFirst) {
+  per_second_ = 500;
+  for (int i = 0; i < 2; ++i) PutSteadily(1);
+  for (int i = 0; i < 6; ++i) ExpectEachSentOnceAndStored(1);
+}
+
+// The shard's loop hangs, and the node answers all else.
+TEST_P(VerySlowSyncs, AreNotWaitedForOnceAnotherIsKnownToLead) {
+  PutSteadily(1);
+  cluster_.service_time = [](std::uint32_t node, const proto::Request& request) {
+    return node == 1 && request.has_write() ? Duration(1h) : Duration(0);
+  };
+  const auto put = Put(KeyIn(0), "v", {.timeout = 1s});
+  loop_.RunFor(10ms);
+  cluster_.SetPrimaries(2);
+  Await(Get(KeyIn(0)));
+  EXPECT_TRUE(Wait(put).ok());
+}
+
+TEST_P(VerySlowSyncs, DelayNoFailover) {
+  PutSteadily(1);
+  cluster_.Freeze(1);
+  cluster_.SetPrimaries(2);
+  const MonotonicTime frozen_at = loop_.Now();
+  EXPECT_TRUE(Wait(Put(KeyIn(1), "v")).ok());
+  EXPECT_LE(loop_.Now() - frozen_at, 305ms);
 }
 
 // Each half minute the shortest time is one that has waited in the queue of the half minute before.

@@ -349,6 +349,7 @@ TEST_F(LivenessTest, AnAnswerFromBeforeTheConnectionIsIgnored) {
 }
 
 TEST_F(LivenessTest, AStalledDiskLeadsNothing) {
+  for (const std::uint32_t peer : {2, 3}) Answer(Beat(1, 1, Leads{}), Peer(peer));
   liveness_->SetLeads(ShardId(0), Term(4), {NodeId(2)});
   liveness_->Start();
   EXPECT_THAT(Listed(NextBeat(2)), SizeIs(1));
@@ -356,6 +357,25 @@ TEST_F(LivenessTest, AStalledDiskLeadsNothing) {
   EXPECT_THAT(Listed(NextBeat(2)), IsEmpty());
   log_.stalled_now = 0ms;
   EXPECT_THAT(Listed(NextBeat(2)), ElementsAre(Pair(0, 4)));
+}
+
+// [liveness.common-stall]
+TEST_F(LivenessTest, AStalledDiskLeadsAndFollowsUntilTwoOthersDoBetter) {
+  cells_[1].Publish(Term(4), NodeId(2));
+  proto::Heartbeat slow = Beat(1, 1, Leads{{1, 4}});
+  slow.set_log_wait_ms(500);
+  Answer(slow);
+  Answer(Beat(1, 1, Leads{}), Peer(3));
+  liveness_->SetLeads(ShardId(0), Term(4), {NodeId(2)});
+  liveness_->Start();
+  log_.stalled_now = 700ms;
+  const proto::Heartbeat own = NextBeat(2);
+  EXPECT_EQ(own.log_wait_ms(), 700U);
+  EXPECT_THAT(Listed(own), SizeIs(1));
+  EXPECT_THAT(Named(Answer(slow)), IsEmpty());
+  Answer(Beat(2, 1));
+  EXPECT_THAT(Listed(NextBeat(2)), SizeIs(1)) << "its primaries step down first";
+  EXPECT_THAT(Listed(NextBeat(2)), IsEmpty());
 }
 
 // A link that was cut: TCP would keep silent for as long as the cut lasted.

@@ -150,6 +150,7 @@ class LoneLoop {
 
   /// What the cluster has agreed on.
   FeatureLevel level;
+  Duration stall_limit{0};
   storage::DiskRoom own_room = storage::DiskRoom::kEnough;
   std::shared_ptr<ShardLoop::ApplyCounts> applies = std::make_shared<ShardLoop::ApplyCounts>();
 
@@ -175,6 +176,7 @@ class LoneLoop {
     services.room_of = [this](NodeId node) {
       return node == NodeId(1) ? own_room : storage::DiskRoom::kEnough;
     };
+    services.stall_limit = [this] { return stall_limit; };
     services.feature_level = [this] { return level; };
     services.on_fatal = [](const Status& status) { RF_CHECK(false) << status.message(); };
     shards_ = std::make_unique<ShardLoop>(options, services);

@@ -401,6 +401,16 @@ TEST_F(PrimaryOnAStalledDisk, StepsDownAsSoonAsItMayBeUnlisted) {
   EXPECT_NE(world_.raft().role(), raft::Role::kPrimary);
 }
 
+// [liveness.common-stall]
+TEST_F(PrimaryOnAStalledDisk, StaysWithinAHigherLimitAndStepsDownSoonAfterThatFalls) {
+  world_.stall_limit = 5s;
+  Acks(1s, {2, 3});
+  EXPECT_EQ(world_.raft().role(), raft::Role::kPrimary);
+  world_.stall_limit = 600ms;
+  world_.loop().Pass(20ms);
+  EXPECT_NE(world_.raft().role(), raft::Role::kPrimary);
+}
+
 // The run: it gets all votes but its own, again and again, and each time the voters wait anew.
 TEST_F(PrimaryOnAStalledDisk, AsksForNoVote) {
   world_.Sent(RaftKind::kVoteRequest);

@@ -11,6 +11,7 @@
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/lone_replica.h"
 #include "tests/unit/replica/some_point_caller.h"
+#include "wire/status_codec.h"
 
 namespace ringfort::replica {
 namespace {
@@ -74,6 +75,34 @@ std::vector<std::string> PlayPuts(const PutCase& played, FeatureLevel level, boo
   return seen;
 }
 
+// [node.admission]
+TEST(AWrite, IsRefusedWhileAnEarlierOneHasWaitedLongerThanItMay) {
+  using std::chrono::milliseconds;
+  LoneReplica world;
+  world.Lead();
+  const auto opened = world.Ask(OpenRequest());
+  CommitAll(&world);
+  std::uint64_t sequence = 0;
+  const auto put = [&](Duration timeout) {
+    const std::uint64_t session = opened->response.session_opened().session();
+    auto answer = world.Ask(WriteRequest(session, ++sequence, {Put("key", "value")}), timeout);
+    world.RunReadyPasses();
+    return answer;
+  };
+  put(milliseconds(100));  // It counts after its deadline, too.
+  world.Pass(milliseconds(40));
+  EXPECT_EQ(put(milliseconds(10))->calls, 0) << "that is no queue yet";
+  world.Pass(milliseconds(160));
+  const LogIndex last = world.replica().raft().log().last_index();
+  const Status refused = wire::DecodeStatus(put(milliseconds(190))->response.error());
+  EXPECT_EQ(refused.code(), Code::kOverloaded);
+  EXPECT_EQ(refused.effect(), Effect::kNotApplied);
+  EXPECT_EQ(world.replica().raft().log().last_index(), last);
+  EXPECT_EQ(put(milliseconds(210))->calls, 0);
+  CommitAll(&world);
+  EXPECT_EQ(put(milliseconds(10))->calls, 0);
+}
+
 TEST(APointPut, LeadsToTheEntriesAndAnswersOfItsRequest) {
   const Step nothing = [](LoneReplica&) {};
   const Step commit = [](LoneReplica& world) { CommitAll(&world); };
@@ -92,12 +121,17 @@ TEST(APointPut, LeadsToTheEntriesAndAnswersOfItsRequest) {
     world.Ask(OpenRequest());
     world.RunReadyPasses();
   };
+  const Step lag = [&](LoneReplica& world) {
+    propose_one(world);
+    expire(world);
+  };
   for (const PutCase& played : std::vector<PutCase>{
            {"all is well", nothing, commit, 2},
            {"nobody acknowledges", nothing, expire, 2},
            {"the role is lost", nothing, wait, 2},
            {"it stops then", nothing, stop, 2},
            {"there is room for one", propose_one, commit, 1},
+           {"another write has taken longer than they may", lag, commit, 0},
            {"another write waits for its turn", queue_one, commit, 0},
            {"it has just stepped down", step_down, nothing, 0},
            {"it has stopped", stop, nothing, 0},
