@@ -31,6 +31,11 @@ bool MayPass(const Call& call, const Node& node) {
   return node.window.FitsReserve(Charge(call, node), call.flow());
 }
 
+/// Reads the clock only where the throttle holds something back.
+void EndThrottleIfDue(Node* node, Flow flow, const env::Loop& loop) {
+  if (node->window.IsThrottled(flow)) node->window.EndThrottleIfDue(flow, loop.Now());
+}
+
 std::uint32_t MillisecondsLeft(Duration left) {
   const auto ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
   return static_cast<std::uint32_t>(
@@ -41,7 +46,7 @@ std::uint32_t MillisecondsLeft(Duration left) {
 wire::RequestView Stamp(Call* call, MapVersion map) {
   const std::uint32_t timeout_ms = MillisecondsLeft(call->deadline - call->asked_at);
   const Session* const session = call->session.get();
-  if (call->point != nullptr) {
+  if (call->point) {
     wire::PointRequest& point = *call->point;
     point.map_version = map.value();
     point.shard = ShardId(call->request.shard());
@@ -143,6 +148,11 @@ Node* Engine::ChooseReplica(Call* call) {
     std::vector<Node*> good;
     std::copy_if(replicas.begin(), replicas.end(), std::back_inserter(good),
                  [&](const Node* node) { return node->trust == Trust::kGood && may_ask(node); });
+    for (Node* node : good) EndThrottleIfDue(node, call->flow(), loop_);
+    const auto is_throttled = [call](const Node* node) {
+      return node->window.IsThrottled(call->flow());
+    };
+    if (!std::ranges::all_of(good, is_throttled)) std::erase_if(good, is_throttled);
     if (!good.empty()) return take(ChooseNearest(good));
   }
   Trust best = Trust::kUnresponsive;
@@ -203,10 +213,12 @@ void Engine::SendInTurn(Call* call, Node* node) {
   if (call->unanswered_by == node && node->trust == Trust::kGood) {
     node->window.Returned(charge, call->unanswered_since, loop_.Now(), call->way());
   }
+  EndThrottleIfDue(node, call->flow(), loop_);
   PerFlow<CallQueue>& waiting = WaitingAt(node);
   const bool in_turn =
       serving_ == node || std::ranges::all_of(kFlows, [&](Flow flow) {
-        return waiting[flow].empty() || (flow != call->flow() && MayPass(*call, *node));
+        return waiting[flow].empty() ||
+               (flow != call->flow() && (MayPass(*call, *node) || node->window.IsThrottled(flow)));
       });
   if (!in_turn || !node->window.HasRoom(charge, call->flow())) {
     // Nobody stands in line at a node that does not answer.
@@ -249,6 +261,8 @@ Call* Engine::NextWithRoom(Node* node) {
   Call* passing = nullptr;
   for (const Flow flow : kFlows) {
     if (waiting[flow].empty()) continue;
+    EndThrottleIfDue(node, flow, loop_);
+    if (node->window.IsThrottled(flow)) continue;
     Call* const call = NextOf(waiting[flow], node->window.latency(flow), loop_.Now());
     oldest = older(oldest, call);
     if (MayPass(*call, *node) && has_room(call)) passing = older(passing, call);
@@ -338,7 +352,7 @@ void Engine::OnAttemptTimeout(Call* call) {
     call->received_before = received;
     ProbeIfSlow(*call, now, &nodes_);
     wheel_.Set(&call->alarm, std::min(call->deadline, now + AttemptTimeout(*call)));
-    return;
+    return ServeWaiting(node);  // A throttle may have ended behind this try.
   }
   const auto waited = std::chrono::ceil<std::chrono::milliseconds>(now - call->asked_at);
   call->last_error = {Code::kUnavailable, node->Name() + " did not answer within " +

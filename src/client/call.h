@@ -50,9 +50,9 @@ struct Call {
   bool one_round = false;
   /// With body and shard; the rest is the engine's.
   proto::Request request;
-  /// Not null: it is sent in place of `request`, which has only the shard. Target kPrimary, no
-  /// trace.
-  std::unique_ptr<wire::OwnedPointRequest> point;
+  /// If there is one, it is sent in place of `request`, which has only the shard. Target kPrimary,
+  /// no trace.
+  std::optional<wire::OwnedPointRequest> point;
   /// Of its keys and values.
   std::size_t bytes = 0;
   /// kPrimary, kAnyReplica: when the node has enough on its way, fail by kOverloaded instead of
@@ -70,7 +70,7 @@ struct Call {
   bool is_divisible = false;
 
   [[nodiscard]] proto::Request::BodyCase body_case() const {
-    if (point == nullptr) return request.body_case();
+    if (!point) return request.body_case();
     return point->put ? proto::Request::kWrite : proto::Request::kGet;
   }
   [[nodiscard]] bool reads_data() const {

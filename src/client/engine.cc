@@ -144,7 +144,7 @@ void Engine::OnDeadline(Call* call) {
     Node* asked = call->asked;
     const bool quiet = asked->answers == call->answers_before;
     if (call->charged > 0) {
-      asked->window.GivenUp(call->flow(), call->asked_at, loop_.Now(), call->way());
+      asked->window.GivenUp(call->flow(), call->timeout, call->asked_at, loop_.Now(), call->way());
     }
     GiveTryUp(call);
     if (quiet) nodes_.Doubt(asked);
@@ -207,6 +207,7 @@ void Engine::Finish(Call* call, wire::Answer&& result) {
       call->is_divisible && !result.ok() && call->Divides(result.status(), loop_.Now());
   if (!call->is_hedge && !goes_on) Report(*call, result.status().code());
   call->done(std::move(result));
+  pool_->Recycle(std::move(finished));
 }
 
 void Engine::Report(const Call& call, Code code) {

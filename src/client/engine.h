@@ -29,6 +29,7 @@
 #include "base/random.h"
 #include "client/call.h"
 #include "client/call_meter.h"
+#include "client/call_pool.h"
 #include "client/call_queue.h"
 #include "client/channel.h"
 #include "client/nodes.h"
@@ -68,6 +69,9 @@ class Engine : private Sessions::Host {
   void SetOnCall(std::function<void(const CallReport&)> on_call) { on_call_ = std::move(on_call); }
   /// Thread-safe.
   [[nodiscard]] const CallMeter& meter() const { return meter_; }
+
+  /// Has the memory of the calls that have ended.
+  [[nodiscard]] std::shared_ptr<CallPool> pool() const { return pool_; }
 
   /// Brings the call to its end, and calls its `done` once: at its deadline at the latest. `done`
   /// may be called inside Start, and may start other calls.
@@ -178,6 +182,7 @@ class Engine : private Sessions::Host {
   Reads reads_;
   std::function<void(const CallReport&)> on_call_;
   CallMeter meter_;
+  const std::shared_ptr<CallPool> pool_ = std::make_shared<CallPool>();
   /// How many reads may be hedged now.
   double hedges_left_ = 0;
   Random random_;

@@ -29,7 +29,11 @@ Call::Target ReadTarget(const Options& options) {
 }  // namespace
 
 Frontend::Frontend(env::Loop& loop, Engine& engine, const Options& options)
-    : loop_(loop), engine_(engine), options_(options) {}
+    : loop_(loop),
+      engine_(engine),
+      options_(options),
+      pool_(engine.pool()),
+      intake_(loop, [&engine](std::unique_ptr<Call> call) { engine.Start(std::move(call)); }) {}
 
 std::uint32_t Frontend::ShardOf(std::string_view shard_key) const {
   return ring::ShardOf(shard_key, options_.shards).value();
@@ -70,54 +74,26 @@ Status Frontend::Reserve(std::size_t bytes) {
                                  " bytes (wait for some, or raise pending_bytes_max)"};
 }
 
-void Frontend::HandOver(std::span<std::unique_ptr<Call>> calls) {
-  Status refusal;
-  bool wake = false;
-  {
-    const std::lock_guard lock(mutex_);
-    refusal = refusal_;
-    wake = refusal.ok() && handed_over_.empty();
-    if (refusal.ok()) {
-      std::move(calls.begin(), calls.end(), std::back_inserter(handed_over_));
-    }
-  }
-  if (wake) loop_.Defer([this] { StartHandedOver(); });
-  if (refusal.ok()) return;
-  for (std::unique_ptr<Call>& call : calls) call->done(refusal);
-}
-
-void Frontend::StartHandedOver() {
-  {
-    const std::lock_guard lock(mutex_);
-    starting_.swap(handed_over_);
-  }
-  StartAll(&starting_);
-}
-
 void Frontend::StartAll(Calls* calls) {
   for (std::unique_ptr<Call>& call : *calls) engine_.Start(std::move(call));
   calls->clear();
 }
 
-void Frontend::RefuseFromNowOn(const std::string& why) {
-  const std::lock_guard lock(mutex_);
-  refusal_ = Status(Code::kCancelled, why);
-}
-
 void Frontend::TakeNoMore() {
-  RefuseFromNowOn("the client was drained and takes no more calls (make another client)");
+  intake_.RefuseFromNowOn(
+      {Code::kCancelled, "the client was drained and takes no more calls (make another client)"});
 }
 
 void Frontend::Close() {
-  RefuseFromNowOn("the client is shutting down");
+  intake_.RefuseFromNowOn({Code::kCancelled, "the client is shutting down"});
   engine_.Shutdown();
-  StartHandedOver();
+  intake_.Flush();
 }
 
 // ---- The data API.
 
 void Frontend::Get(const Key& key, const GetOptions& options, Callback<Result<Found>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   Status status = CheckKey(key);
   if (status.ok()) status = CheckAge(options.max_age, options.consistency);
   if (status.ok()) status = SetTiming(options, call.get());
@@ -125,7 +101,7 @@ void Frontend::Get(const Key& key, const GetOptions& options, Callback<Result<Fo
   call->target = ReadTarget(options);
   call->request.set_shard(ShardOf(key.shard_key));
   if (call->trace == nullptr) {
-    call->point = std::make_unique<wire::OwnedPointRequest>(PointGetOf(key, options));
+    call->point.emplace(PointGetOf(key, options));
   } else {
     proto::Get* get = call->request.mutable_get();
     FillKey(key, get->add_keys());
@@ -142,14 +118,14 @@ void Frontend::Get(const Key& key, const GetOptions& options, Callback<Result<Fo
 
 void Frontend::Put(const Key& key, std::string_view value, const PutOptions& options,
                    Callback<Result<Version>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   Status status = CheckPut(key, value, options);
   if (status.ok()) status = SetTiming(options, call.get());
   if (!status.ok()) return callback(std::move(status));
   MakeWrite(options.at_least_once, call.get());
   call->request.set_shard(ShardOf(key.shard_key));
   if (const auto point = PointPutOf(key, value, options); point && call->trace == nullptr) {
-    call->point = std::make_unique<wire::OwnedPointRequest>(*point);
+    call->point.emplace(*point);
   } else {
     FillPut(key, value, options, &call->request);
   }
@@ -162,7 +138,7 @@ void Frontend::Put(const Key& key, std::string_view value, const PutOptions& opt
 
 void Frontend::Delete(const Key& key, const DeleteOptions& options,
                       Callback<Result<Version>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   Status status = CheckKey(key);
   if (status.ok()) status = SetTiming(options, call.get());
   if (!status.ok()) return callback(std::move(status));
@@ -211,7 +187,7 @@ void Frontend::DeleteRange(std::string_view shard_key, const ScanRange& range,
 
 void Frontend::Write(const Batch& batch, const CallOptions& options,
                      Callback<Result<BatchResult>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   const Result<std::size_t> bytes = CheckBatch(batch);
   Status status = bytes.status();
   if (status.ok()) status = SetTiming(options, call.get());
@@ -227,7 +203,7 @@ void Frontend::Write(const Batch& batch, const CallOptions& options,
 
 void Frontend::Scan(std::string_view shard_key, const ScanRange& range, const ScanOptions& options,
                     Callback<Result<ScanPage>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   Status status = CheckShardKey(shard_key);
   if (status.ok()) status = CheckScan(range, options);
   if (status.ok()) status = SetTiming(options, call.get());
@@ -247,7 +223,7 @@ void Frontend::Scan(std::string_view shard_key, const ScanRange& range, const Sc
 
 void Frontend::ScanAll(std::string_view resume, const ScanOptions& options,
                        Callback<Result<ScanAllPage>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   Result<StorePosition> position = DecodePosition(resume, options_.shards);
   Status status = position.status();
   if (status.ok()) status = CheckScan({}, options);
@@ -315,7 +291,7 @@ void Frontend::MultiGet(const std::vector<Key>& keys, const GetOptions& options,
 
 std::unique_ptr<Call> Frontend::MakeMultiGetCall(const std::shared_ptr<MultiGetState>& state,
                                                  std::vector<std::uint32_t> places) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   call->target = ReadTarget(state->options);
   call->TakeTiming(state->timing);
   call->is_divisible = places.size() > 1;

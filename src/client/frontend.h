@@ -6,8 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +13,7 @@
 
 #include "client/call.h"
 #include "client/engine.h"
+#include "client/intake.h"
 #include "env/loop.h"
 #include "ringfort/admin.h"
 #include "ringfort/calls.h"
@@ -140,13 +139,12 @@ class Frontend {
       Release(bytes);
       done(std::move(answer));
     };
-    HandOver({&call, 1});
+    intake_.Add({&call, 1});
   }
   /// Asks the meta group's primary what `call` holds; `done` gets what `read` makes of the answer.
   template <typename T>
   void AskMeta(std::unique_ptr<Call> call, const CallOptions& options,
                T (*read)(const proto::Response&), Callback<T> done);
-  void HandOver(std::span<std::unique_ptr<Call>> calls);
   /// Hands over the calls of which `state` gathers the answers; without any it is done.
   template <typename State>
   void HandOverParts(const std::shared_ptr<State>& state, Calls& calls) {
@@ -155,12 +153,10 @@ class Frontend {
       return state->callback(std::move(state->results));
     }
     state->calls_left = calls.size();
-    HandOver(calls);
+    intake_.Add(calls);
   }
   /// On the loop. Also after TakeNoMore: they are parts of calls that were taken before.
   void StartAll(Calls* calls);
-  void RefuseFromNowOn(const std::string& why);
-  void StartHandedOver();
 
   std::unique_ptr<Call> MakeMultiGetCall(const std::shared_ptr<MultiGetState>& state,
                                          std::vector<std::uint32_t> places);
@@ -179,11 +175,8 @@ class Frontend {
   Engine& engine_;
   const Options options_;
   std::atomic<std::size_t> pending_bytes_{0};
-
-  std::mutex mutex_;
-  Calls handed_over_;  ///< Under mutex_. While it is not empty, StartHandedOver is posted.
-  Status refusal_;     ///< Under mutex_. Not ok: no call is taken any more, and why.
-  Calls starting_;     ///< Of the loop; its memory is used again for the next batch.
+  const std::shared_ptr<CallPool> pool_;
+  Intake intake_;
 };
 
 }  // namespace ringfort::client

@@ -93,7 +93,7 @@ void Frontend::WriteMany(std::vector<Entry> entries, bool deletes, const CallOpt
 
 std::unique_ptr<Call> Frontend::MakeManyWritesCall(const std::shared_ptr<ManyWrites>& state,
                                                    std::vector<std::uint32_t> places) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   MakeWrite(state->at_least_once, call.get());
   call->TakeTiming(state->timing);
   call->is_divisible = places.size() > 1;

@@ -9,7 +9,7 @@
 namespace ringfort::client {
 
 void Frontend::Map(const CallOptions& options, Callback<Result<ClusterView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   if (Status status = SetTiming(options, call.get()); !status.ok()) {
     return callback(std::move(status));
   }
@@ -25,7 +25,7 @@ void Frontend::Map(const CallOptions& options, Callback<Result<ClusterView>> cal
 
 void Frontend::NodeStatus(std::uint32_t node, const NodeStatusOptions& options,
                           Callback<Result<NodeStatusView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   if (Status status = SetTiming(options, call.get()); !status.ok()) {
     return callback(std::move(status));
   }
@@ -60,14 +60,14 @@ void Frontend::AskMeta(std::unique_ptr<Call> call, const CallOptions& options,
 
 void Frontend::ClusterState(const CallOptions& options,
                             Callback<Result<ClusterStateView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   call->request.mutable_meta()->mutable_get_state();
   AskMeta(std::move(call), options, ToClusterState, std::move(callback));
 }
 
 void Frontend::ChangeNode(const NodeChange& change, const CallOptions& options,
                           Callback<Result<PlanView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   call->is_change = !change.dry_run;
   FillNodeChange(change, call->request.mutable_meta()->mutable_change_node());
   AskMeta(std::move(call), options, ToPlan, std::move(callback));
@@ -75,21 +75,21 @@ void Frontend::ChangeNode(const NodeChange& change, const CallOptions& options,
 
 void Frontend::Rebalance(RebalanceAction action, const CallOptions& options,
                          Callback<Result<PlanView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   call->is_change = action != RebalanceAction::kDryRun;
   call->request.mutable_meta()->mutable_rebalance()->set_kind(ToProto(action));
   AskMeta(std::move(call), options, ToPlan, std::move(callback));
 }
 
 void Frontend::Access(const CallOptions& options, Callback<Result<AccessView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   call->request.mutable_meta()->mutable_get_access();
   AskMeta(std::move(call), options, ToAccess, std::move(callback));
 }
 
 void Frontend::ChangeAccess(const AccessChange& change, const CallOptions& options,
                             Callback<Result<AccessView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   call->is_change = true;
   FillAccessChange(change, call->request.mutable_meta()->mutable_change_access());
   AskMeta(std::move(call), options, ToAccess, std::move(callback));
@@ -97,7 +97,7 @@ void Frontend::ChangeAccess(const AccessChange& change, const CallOptions& optio
 
 void Frontend::FinalizeUpgrade(bool dry_run, const CallOptions& options,
                                Callback<Result<FeatureView>> callback) {
-  auto look = std::make_unique<Call>();
+  auto look = pool_->Make();
   look->request.mutable_meta()->mutable_finalize_upgrade()->set_dry_run(true);
   if (dry_run) return AskMeta(std::move(look), options, ToFinalized, std::move(callback));
   auto timing = std::make_shared<Call>();
@@ -113,7 +113,7 @@ void Frontend::FinalizeUpgrade(bool dry_run, const CallOptions& options,
   const auto raise = [this, timing, finish](const Result<FeatureView>& next) {
     if (!next.ok()) return finish(next.status());
     Calls calls;
-    Call& call = *calls.emplace_back(std::make_unique<Call>());
+    Call& call = *calls.emplace_back(pool_->Make());
     call.target = Call::Target::kMetaPrimary;
     call.is_change = true;
     call.TakeTiming(*timing);
@@ -127,7 +127,7 @@ void Frontend::FinalizeUpgrade(bool dry_run, const CallOptions& options,
 
 void Frontend::TransferPrimary(std::uint32_t shard, std::uint32_t node, const CallOptions& options,
                                Callback<Status> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   call->is_change = true;
   proto::TransferPrimary* transfer = call->request.mutable_meta()->mutable_transfer();
   transfer->set_shard(shard);
@@ -137,7 +137,7 @@ void Frontend::TransferPrimary(std::uint32_t shard, std::uint32_t node, const Ca
 
 void Frontend::Events(const EventsOptions& options,
                       Callback<Result<std::vector<EventView>>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   proto::GetEvents* events = call->request.mutable_meta()->mutable_get_events();
   events->set_after(options.after);
   events->set_limit(options.limit);
@@ -147,7 +147,7 @@ void Frontend::Events(const EventsOptions& options,
 
 void Frontend::StartVerify(std::uint32_t shard, const CallOptions& options,
                            Callback<Result<std::uint64_t>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   Status status = SetTiming(options, call.get());
   if (status.ok() && shard >= options_.shards) {
     status = {Code::kInvalidArgument, "there is no shard " + std::to_string(shard) +
@@ -168,7 +168,7 @@ void Frontend::StartVerify(std::uint32_t shard, const CallOptions& options,
 void Frontend::RecoverShard(std::uint32_t shard, std::uint32_t node,
                             const RecoverShardOptions& options,
                             Callback<Result<ShardRecoveryView>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   if (Status status = SetTiming(options, call.get()); !status.ok()) {
     return callback(std::move(status));
   }
@@ -188,7 +188,7 @@ void Frontend::RecoverShard(std::uint32_t shard, std::uint32_t node,
 
 void Frontend::DiscardVoid(std::uint32_t shard, std::uint32_t node, const CallOptions& options,
                            Callback<Result<std::uint32_t>> callback) {
-  auto call = std::make_unique<Call>();
+  auto call = pool_->Make();
   if (Status status = SetTiming(options, call.get()); !status.ok()) {
     return callback(std::move(status));
   }

@@ -60,9 +60,7 @@ void Engine::Hedge(Call* call) {
   auto hedge = std::make_unique<Call>();
   hedge->target = call->target;
   hedge->request = call->request;
-  if (const wire::PointRequest* point = call->point.get()) {
-    hedge->point = std::make_unique<wire::OwnedPointRequest>(*point);
-  }
+  if (call->point) hedge->point.emplace(static_cast<const wire::PointRequest&>(*call->point));
   hedge->bytes = call->bytes;
   hedge->TakeTiming(*call);
   hedge->is_hedge = true;

@@ -9,7 +9,7 @@ namespace {
 /// As replica/outcome.h has it.
 Counters CountersOf(const Call& write) {
   constexpr std::size_t kOfARefusal = 3;
-  if (write.point != nullptr) return {};
+  if (write.point) return {};
   const auto& operations = write.request.write().operations();
   const auto increments = static_cast<std::size_t>(
       std::ranges::count(operations, proto::Operation::INCREMENT, &proto::Operation::kind));

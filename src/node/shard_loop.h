@@ -264,6 +264,7 @@ class ShardLoop final : public replica::Host {
   [[nodiscard]] const replica::AwaitedReplays& awaited_replays() const override {
     return services_.awaited_replays;
   }
+  [[nodiscard]] replica::WriteBacklog& write_backlog() override { return write_backlog_; }
   void DropRepaired(storage::ShardStore::Name name,
                     std::weak_ptr<storage::ShardData> readers) override {
     services_.drop_repaired(name, std::move(readers));
@@ -385,6 +386,7 @@ class ShardLoop final : public replica::Host {
   const ShardLoopOptions options_;
   const Services services_;
   Inbox inbox_;
+  replica::WriteBacklog write_backlog_;
   /// In the order in which their shards first came, never by address: equal events give equal runs.
   std::deque<Slot> slots_;
   /// By shard id; null where there never was a replica.

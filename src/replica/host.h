@@ -13,6 +13,7 @@
 #include "replica/awaited_replays.h"
 #include "replica/request_times.h"
 #include "replica/shard_clock.h"
+#include "replica/write_backlog.h"
 #include "ringfort/peer.pb.h"
 #include "ringfort/status.h"
 #include "storage/disk_room.h"
@@ -105,6 +106,8 @@ class Shares {
   virtual std::shared_ptr<const void> TakeRepairSlot() = 0;
   /// Thread-safe.
   [[nodiscard]] virtual const AwaitedReplays& awaited_replays() const = 0;
+  /// Of the replicas of this loop.
+  [[nodiscard]] virtual WriteBacklog& write_backlog() = 0;
   /// 64 random bits that nobody can guess. Thread-safe.
   virtual std::uint64_t DrawSecret() = 0;
 };

@@ -37,7 +37,7 @@ Replica::Replica(ReplicaOptions options, ShardId shard, ReplicaId self,
       random_(random),
       receiver_(MakeReceiver()),
       last_generation_(generation),
-      writes_(shard, options.write_bytes_max, host),
+      writes_(shard, options.write_bytes_max, &host->write_backlog(), host),
       age_(options.raft.clock_drift),
       load_(shard.value()),
       apply_blocked_(machine_ == nullptr) {

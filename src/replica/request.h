@@ -86,10 +86,13 @@ inline proto::Response TooLateResponse(Effect effect) {
       {Code::kDeadlineExceeded, "the request's deadline passed on the server", effect});
 }
 
+inline constexpr Duration kRetryAfter = std::chrono::milliseconds(20);
+
 /// The answer to a request for which there is no room now.
-inline proto::Response OverloadedResponse(std::string why) {
+inline proto::Response OverloadedResponse(std::string why, Duration retry_after = kRetryAfter) {
   Status full(Code::kOverloaded, std::move(why));
-  return wire::ErrorResponse(full.set_retry_after(std::chrono::milliseconds(20)));
+  return wire::ErrorResponse(
+      full.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(retry_after)));
 }
 
 /// The answer of a primary whose data are damaged, while it hands its role over.

@@ -70,6 +70,7 @@ void WriteQueue::RefuseHeld(
 
 void WriteQueue::OnProposed(PendingWrite write) {
   if (write.trace != nullptr) ++traced_;
+  write.backlog_bytes = backlog_->Enter(write.bytes, write.times.proposed, &in_backlog_);
   proposed_.push_back(std::move(write));
 }
 
@@ -107,6 +108,12 @@ std::optional<PendingWrite> WriteQueue::TakeApplied(LogIndex index, std::size_t 
   if (logged_ > 0) --logged_;
   if (committed_ > 0) --committed_;
   bytes_ -= write->bytes;
+  backlog_->Leave(write->bytes, &in_backlog_);
+  backlog_->OnApplied({.bytes = write->bytes,
+                       .backlog_bytes = write->backlog_bytes,
+                       .took = now - write->times.proposed,
+                       .was_late = now >= write->deadline},
+                      now, &in_backlog_);
   if (write->reads > 0) {
     window_.Leave(write->reads);
     window_.Resize(write->reads, work_bytes, /*is_wanted=*/has_held());
@@ -130,12 +137,23 @@ void WriteQueue::GiveUpMakingRoom(const proto::Response& why, MonotonicTime now)
   }
 }
 
+proto::Response WriteQueue::Refusal(MonotonicTime deadline, MonotonicTime now) const {
+  if (backlog_->Sheds(in_backlog_, deadline, now)) {
+    // Each try brings its bytes again, to a node that is short of time.
+    const Duration wait =
+        std::clamp<Duration>((deadline - now) / 2, kRetryAfter, std::chrono::seconds(1));
+    return OverloadedResponse(
+        "the node has more writes than it can commit in time (slow down, or give writes more time)",
+        wait);
+  }
+  return OverloadedResponse(
+      "the writes of this shard take longer than this one may (slow down, or give it more time)");
+}
+
 bool WriteQueue::IsTooLongFor(MonotonicTime deadline, MonotonicTime now) const {
-  // A shorter wait is more likely one slow sync than a queue.
-  constexpr Duration kWaitMin = std::chrono::milliseconds(50);
   if (proposed_.empty()) return false;
   const Duration waited = now - proposed_.front().times.proposed;
-  return waited > kWaitMin && now + waited > deadline;
+  return waited > WriteBacklog::kWaitMin && now + waited > deadline;
 }
 
 void WriteQueue::Expire(MonotonicTime now) {
@@ -165,6 +183,7 @@ void WriteQueue::FailProposed(const proto::Response& why) {
   traced_ = logged_ = committed_ = 0;
   for (const PendingWrite& write : proposed_) {
     bytes_ -= write.bytes;
+    backlog_->Leave(write.bytes, &in_backlog_);
     window_.Leave(write.reads);
     if (write.reply) write.reply(why);
   }

@@ -20,6 +20,8 @@ namespace ringfort::replica {
 struct PendingWrite {
   LogIndex index = {};
   std::size_t bytes = 0;
+  /// Of the WriteBacklog when it entered that. Set by the queue.
+  std::size_t backlog_bytes = 0;
   MonotonicTime deadline = kForever;
   /// What was asked: the answer has another form for each.
   proto::Request::BodyCase kind = proto::Request::BODY_NOT_SET;
@@ -44,9 +46,9 @@ struct PendingWrite {
 /// write.
 class WriteQueue {
  public:
-  /// `keeper` hears how long writes took, and outlives this.
-  WriteQueue(ShardId shard, std::size_t bytes_max, Keeper* keeper)
-      : shard_(shard), bytes_max_(bytes_max), keeper_(keeper) {}
+  /// `keeper` hears how long writes took. It and `backlog` outlive this.
+  WriteQueue(ShardId shard, std::size_t bytes_max, WriteBacklog* backlog, Keeper* keeper)
+      : shard_(shard), bytes_max_(bytes_max), backlog_(backlog), keeper_(keeper) {}
 
   /// Refuses it with kOverloaded where too many bytes wait, and returns false.
   bool Add(Request write);
@@ -74,8 +76,13 @@ class WriteQueue {
   [[nodiscard]] std::optional<PendingWrite> TakeApplied(LogIndex index, std::size_t work_bytes,
                                                         MonotonicTime now);
 
-  /// A write that is proposed now is not likely to be answered by `deadline` [node.admission].
-  [[nodiscard]] bool IsTooLongFor(MonotonicTime deadline, MonotonicTime now) const;
+  /// A write that is proposed now is likely to be answered by `deadline` [node.admission]
+  /// [node.shedding].
+  [[nodiscard]] bool Admits(MonotonicTime deadline, MonotonicTime now) const {
+    return !IsTooLongFor(deadline, now) && !backlog_->Sheds(in_backlog_, deadline, now);
+  }
+  /// The answer to one that is not admitted.
+  [[nodiscard]] proto::Response Refusal(MonotonicTime deadline, MonotonicTime now) const;
   /// Answers writes whose deadline has passed [node.deadline], but for held ones.
   void Expire(MonotonicTime now);
   /// The first at which Expire answers one; `now` while some are not proposed.
@@ -91,6 +98,7 @@ class WriteQueue {
   [[nodiscard]] bool empty() const { return unproposed_.empty() && proposed_.empty(); }
 
  private:
+  [[nodiscard]] bool IsTooLongFor(MonotonicTime deadline, MonotonicTime now) const;
   /// Lets held writes wait for a turn, as far as the window has room.
   void Release();
   /// The proposed writes up to `index` have made that step; the first `*noted` had before.
@@ -102,7 +110,10 @@ class WriteQueue {
 
   const ShardId shard_;
   const std::size_t bytes_max_;
+  /// Counts those of proposed_.
+  WriteBacklog* const backlog_;
   Keeper* const keeper_;
+  WriteBacklog::Shard in_backlog_;
   ApplyWindow window_;
   /// Only while the window is full, which it is of writes in the two below.
   Fifo<Request> held_;

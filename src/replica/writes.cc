@@ -106,7 +106,7 @@ bool Replica::MayPutAtOnce() const {
 void Replica::Put(const wire::PointRequest& point, const WriteTimes& times, MonotonicTime deadline,
                   PointCaller* caller) {
   const std::size_t size = point.shard_key.size() + point.sort_key.size() + point.put->value.size();
-  const bool at_once = MayPutAtOnce() && !writes_.IsTooLongFor(deadline, times.proposed);
+  const bool at_once = MayPutAtOnce() && writes_.Admits(deadline, times.proposed);
   const std::optional<std::size_t> bytes = at_once ? writes_.TakeRoom(size) : std::nullopt;
   if (!bytes) return Submit(caller->Unpack());
   pass_bytes_ += size;
@@ -221,10 +221,8 @@ std::optional<proto::Response> Replica::Refusal(const Request& request, storage:
       (room == storage::DiskRoom::kFull && !request.makes_room && Puts(request.body))) {
     return wire::ErrorResponse(DiskFull(host_->OwnRoom() == room, room));
   }
-  if (request.body.has_write() && !request.makes_room &&
-      writes_.IsTooLongFor(request.deadline, now)) {
-    return OverloadedResponse(
-        "the writes of this shard take longer than this one may (slow down, or give it more time)");
+  if (request.body.has_write() && !request.makes_room && !writes_.Admits(request.deadline, now)) {
+    return writes_.Refusal(request.deadline, now);
   }
   return std::nullopt;
 }

@@ -35,6 +35,12 @@ class TimedTest(unittest.TestCase):
             cluster.Bench(*words, *SHORT)
         self.assertIn(why, failed.exception.stderr)
 
+    @unittest.skipIf(SANITIZED, "no deadline of 300 ms holds")
+    def test_a_thread_that_puts_too_fast_gets_some_through(self):
+        words = [ROOT / "scripts/measure", "goodput", "--seconds=1"]
+        self.assertGreater(float(Output([*words, "--case=2"]).split(" a second, ")[1].split()[0]), 0.02)
+        self.assertIn("there is no case 99", subprocess.run([*words, "--case=99"], capture_output=True, text=True).stderr)
+
     def test_loads(self):
         with Cluster(shards=4) as cluster:
             plot = cluster.home / "plot.svg"

@@ -83,7 +83,7 @@ TEST_F(WindowTest, LongWritesAreExpectedWhereTheirAnswersComeInBursts) {
 // The run: each put was sent just before its deadline. So none was answered, and none told how long
 // a put takes.
 TEST_F(WindowTest, AFlowsLatencyGrowsByTriesWithoutAnAnswer) {
-  window_.GivenUp(Flow::kWrites, now_, now_ + 30ms, Window::Way::kLog);
+  window_.GivenUp(Flow::kWrites, 1s, now_, now_ + 30ms, Window::Way::kLog);
   window_.Quick(100, Flow::kGets, now_, now_ + 1ms);
   EXPECT_EQ(window_.latency(Flow::kWrites), 30ms);
   window_.Overdue(100, Flow::kWrites, now_, now_ + 300ms, Window::Way::kLog);
@@ -550,6 +550,71 @@ TEST_F(BusyNode, CallsThatEndBeforeTheirAnswerNarrowTheWindowToo) {
   const std::size_t at_first = send(2000);
   for (int i = 0; i < 10; ++i) send(2000);
   EXPECT_LT(send(2000), at_first / 2);
+}
+
+class ShortDeadlines : public BusyNode {
+ protected:
+  /// Of 2,000 gets in a second, each with 30 ms.
+  std::ptrdiff_t Served(GetOptions options = {}) {
+    options.timeout = 30ms;
+    std::vector<Handle<Result<Found>>> gets;
+    for (int i = 0; i < 2000; ++i) {
+      gets.push_back(Get(KeyIn(0), options));
+      loop_.RunFor(500us);
+    }
+    return std::ranges::count_if(gets, [](const auto& get) {
+      return get->value && get->value->status().code() == Code::kNotFound;
+    });
+  }
+  void DelayGetsOfNode1(std::function<Duration()> delay) {
+    cluster_.service_time = [delay](std::uint32_t node, const proto::Request& request) {
+      return node == 1 && request.has_get() ? delay() : Duration(0);
+    };
+  }
+};
+
+// The run: with deadlines below delay_max nothing counted as slow. All was sent, the node's queue
+// grew for ever, and no answer was in time.
+TEST_F(ShortDeadlines, AreMetThoughTwiceTooManyCallsCome) {
+  ServeOneByOne(1e9, 1ms);
+  for (int i = 0; i < 4; ++i) EXPECT_GT(Served(), 400);
+}
+
+// The run: puts had 38 ms, syncs took 20, and half of the puts were in time. With a limit none was.
+TEST_F(ShortDeadlines, ThatAreMissedWithoutAQueueHoldNothingBack) {
+  int gets = 0;
+  DelayGetsOfNode1([&gets] { return ++gets % 4 == 0 ? 25ms : 35ms; });
+  for (int i = 0; i < 4; ++i) EXPECT_GT(Served(), 480);
+}
+
+TEST_F(ShortDeadlines, AreMetAgainAtOnceAfterAStall) {
+  DelayGetsOfNode1([] { return 1s; });
+  EXPECT_EQ(Served(), 0);
+  DelayGetsOfNode1([] { return 5ms; });
+  EXPECT_GT(Served(), 1850);
+}
+
+TEST_F(ShortDeadlines, ALimitThatDoesNotHelpEnds) {
+  DelayGetsOfNode1([] { return 1s; });
+  Served();
+  int gets = 0;
+  DelayGetsOfNode1([&gets] { return ++gets % 4 == 0 ? 25ms : 35ms; });
+  Served();
+  EXPECT_GT(Served(), 480);
+}
+
+TEST_F(ShortDeadlines, OfGetsHoldNoLargePutBack) {
+  Await(Put(KeyIn(0, 1), "v"));
+  DelayGetsOfNode1([] { return 1s; });
+  Served();
+  const MonotonicTime began = loop_.Now();
+  EXPECT_TRUE(Wait(Put(KeyIn(0, 1), std::string(200'000, 'v'))).ok());
+  EXPECT_LT(loop_.Now() - began, 1ms);
+}
+
+TEST_F(ShortDeadlines, AreMetByAnotherReplica) {
+  DelayGetsOfNode1([] { return 1s; });
+  EXPECT_GT(Served({.consistency = Consistency::kAnyReplica}), 1850);
 }
 
 TEST_F(BusyNode, ATurnThatNeverComesIsSaidSo) {

@@ -125,6 +125,7 @@ class LoneReplica final : public Host {
   SnapshotSlots snapshot_slots{2};
   SnapshotSlots repair_slots{1};
   AwaitedReplays replays;
+  WriteBacklog backlog;
   int damages = 0;
   std::vector<const void*> apply_askers;
   /// Exports take as long as the test wants.
@@ -207,6 +208,7 @@ class LoneReplica final : public Host {
   void OnDamaged(const Replica&) override { ++damages; }
   std::shared_ptr<const void> TakeRepairSlot() override { return repair_slots.Take(); }
   [[nodiscard]] const AwaitedReplays& awaited_replays() const override { return replays; }
+  [[nodiscard]] WriteBacklog& write_backlog() override { return backlog; }
   void DropRepaired(storage::ShardStore::Name name, std::weak_ptr<storage::ShardData>) override {
     dropped.push_back(name);
   }

@@ -75,20 +75,24 @@ std::vector<std::string> PlayPuts(const PutCase& played, FeatureLevel level, boo
   return seen;
 }
 
+/// Returns what asks for a put with a timeout.
+auto LeadForPuts(LoneReplica* world) {
+  world->Lead();
+  const auto opened = world->Ask(OpenRequest());
+  CommitAll(world);
+  return [world, session = opened->response.session_opened().session(),
+          sequence = std::uint64_t{0}](Duration timeout) mutable {
+    auto answer = world->Ask(WriteRequest(session, ++sequence, {Put("key", "value")}), timeout);
+    world->RunReadyPasses();
+    return answer;
+  };
+}
+
 // [node.admission]
 TEST(AWrite, IsRefusedWhileAnEarlierOneHasWaitedLongerThanItMay) {
   using std::chrono::milliseconds;
   LoneReplica world;
-  world.Lead();
-  const auto opened = world.Ask(OpenRequest());
-  CommitAll(&world);
-  std::uint64_t sequence = 0;
-  const auto put = [&](Duration timeout) {
-    const std::uint64_t session = opened->response.session_opened().session();
-    auto answer = world.Ask(WriteRequest(session, ++sequence, {Put("key", "value")}), timeout);
-    world.RunReadyPasses();
-    return answer;
-  };
+  auto put = LeadForPuts(&world);
   put(milliseconds(100));  // It counts after its deadline, too.
   world.Pass(milliseconds(40));
   EXPECT_EQ(put(milliseconds(10))->calls, 0) << "that is no queue yet";
@@ -101,6 +105,30 @@ TEST(AWrite, IsRefusedWhileAnEarlierOneHasWaitedLongerThanItMay) {
   EXPECT_EQ(put(milliseconds(210))->calls, 0);
   CommitAll(&world);
   EXPECT_EQ(put(milliseconds(10))->calls, 0);
+}
+
+// [node.shedding]
+TEST(AWrite, IsShedBehindThoseOfOtherShards) {
+  using std::chrono::milliseconds;
+  LoneReplica world;
+  auto put = LeadForPuts(&world);
+  WriteBacklog::Shard other;
+  const std::size_t of_others = world.backlog.Enter(WriteBacklog::kBytesMin, world.Now(), &other);
+  put(milliseconds(100));
+  world.Pass(milliseconds(200));
+  CommitAll(&world);
+  EXPECT_EQ(world.backlog.bytes(), of_others);
+  EXPECT_EQ(put(milliseconds(300))->calls, 0) << "it is a probe";
+  const std::size_t with_probe = world.backlog.bytes();
+  const Status refused = wire::DecodeStatus(put(milliseconds(300))->response.error());
+  EXPECT_EQ(refused.code(), Code::kOverloaded);
+  EXPECT_EQ(refused.effect(), Effect::kNotApplied);
+  EXPECT_EQ(refused.retry_after(), milliseconds(150));
+  EXPECT_EQ(world.backlog.bytes(), with_probe);
+  EXPECT_EQ(put(milliseconds(500))->calls, 0);
+  EXPECT_GT(world.backlog.bytes(), with_probe);
+  world.replica().Stop();
+  EXPECT_EQ(world.backlog.bytes(), of_others);
 }
 
 TEST(APointPut, LeadsToTheEntriesAndAnswersOfItsRequest) {
