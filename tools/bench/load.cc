@@ -126,7 +126,7 @@ class Lane {
   void Stop() {
     const std::lock_guard lock(mutex_);
     stopped_ = true;
-    stops_.notify_all();
+    wakes_pacer_.notify_all();
   }
 
   /// Returns when the last one came.
@@ -169,7 +169,12 @@ class Lane {
         std::unique_lock lock(mutex_);
         // A wait that is over would still cost a system call.
         if (now < begin) {
-          stops_.wait_until(lock, begin, [this] { return stopped_; });
+          wakes_pacer_.wait_until(lock, begin, [this] { return stopped_; });
+          now = Clock::now();
+        }
+        if (in_flight_ == outstanding_) {
+          wakes_pacer_.wait_until(lock, counted_from_ + options_.duration,
+                                  [this] { return stopped_ || in_flight_ < outstanding_; });
           now = Clock::now();
         }
         if (IsOver(now)) {
@@ -214,7 +219,8 @@ class Lane {
     const auto done = [this, choice, begin](const auto& answer) {
       if (Record(choice, begin, answer)) return SendNow();
       const std::lock_guard lock(mutex_);
-      if (--in_flight_ == 0) ended_.notify_all();
+      if (in_flight_-- == outstanding_) wakes_pacer_.notify_one();
+      if (in_flight_ == 0) ended_.notify_all();
     };
     switch (choice.kind) {
       case RequestKind::kRead: return client_.AsyncGet(key, options_.get, done);
@@ -305,7 +311,7 @@ class Lane {
   std::vector<std::jthread> senders_;
 
   std::mutex mutex_;
-  std::condition_variable stops_;
+  std::condition_variable wakes_pacer_;
   std::condition_variable ended_;
   // Guarded by mutex_.
   std::mt19937_64 random_;

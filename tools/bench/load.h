@@ -25,14 +25,14 @@ struct LoadOptions {
   bool grouped = false;
   /// The most entries of a scan; how many each asks for is drawn.
   std::uint32_t scan_entries_max = 100;
-  /// Closed loop: requests without an answer.
+  /// Requests without an answer: so many in a closed loop, at most so many with a rate.
   std::size_t outstanding = 64;
   /// Each of them is the blocking call of a thread of its own. Not with a rate.
   bool blocking = false;
   /// Above 0, an open loop: so many requests begin each second, whether others were answered or
   /// not, and their latency counts from the moment at which they were to begin. (A closed loop asks
   /// for less whenever the cluster is slow, and so leaves out the worst: G. Tene, "How NOT to
-  /// Measure Latency", 2013.)
+  /// Measure Latency", 2013.) So does that of a request which has waited for `outstanding`.
   double rate = 0;
   /// With a rate: so many are due together. To wake up for each costs more than to send it.
   std::uint64_t burst = 1;
@@ -93,7 +93,7 @@ Result<std::vector<Client>> ConnectClients(const ClientOptions& client_options,
                                            const LoadOptions& options);
 
 /// `clients` are those of ConnectClients. Requests that are sent before the warm-up is over are not
-/// counted, unless they outlast it by 100 ms. The outstanding requests together stay far below
+/// counted, unless they outlast it by 100 ms. The requests of a closed loop together stay far below
 /// ClientOptions::pending_bytes_max: a request that the client refuses at once would be sent again
 /// at once, for ever deeper. SIGINT or SIGTERM ends it early, with the figures so far.
 /// `on_interval` is called by the caller's thread at the end of each interval, with what was

@@ -19,6 +19,9 @@ namespace ringfort::bench {
 namespace {
 
 constexpr std::size_t kOutstandingBytesMax = std::size_t{128} << 20;
+/// Without --outstanding. A request that waits takes about 1 KiB beside its key and value.
+constexpr std::size_t kOutstandingOfAClosedLoop = 64;
+constexpr std::size_t kOutstandingWithARate = 1'000'000;
 constexpr std::uint64_t kThreadsMax = 4096;
 constexpr std::chrono::milliseconds kProgressInterval{500};
 
@@ -51,11 +54,11 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   options.key_bytes = line.Number("key_bytes");
   if (line.Has("rate")) options.rate = static_cast<double>(line.Number("rate"));
   options.burst = line.Number("burst");
-  options.outstanding = line.Number("outstanding");
+  options.outstanding = options.rate > 0 ? kOutstandingWithARate : kOutstandingOfAClosedLoop;
+  if (line.Has("outstanding")) options.outstanding = line.Number("outstanding");
   options.blocking = line.Switch("blocking");
-  options.clients = line.Number("clients");
-  // In a closed loop, the others would have nothing to send.
-  if (options.rate == 0) options.clients = std::min(options.clients, options.outstanding);
+  // The others would have nothing to send.
+  options.clients = std::min<std::size_t>(line.Number("clients"), options.outstanding);
   options.keys = line.Number("keys");
   if (line.Has("prefix")) options.prefix = line.Text("prefix");
   options.value_bytes = line.Number("value_bytes");
@@ -157,7 +160,7 @@ void PrintText(const std::string& title, const LoadResult& result, const Process
   if (result.not_begun > result.answered / 100) {
     std::cout << "  " << cli::CountText(result.not_begun)
               << " requests were due and not begun: this program could not keep the rate, and its"
-                 " delay is in the latencies (lower --rate, or raise --clients)\n";
+                 " delay is in the latencies (lower --rate, or raise --clients or --outstanding)\n";
   }
   std::cout << "  processor seconds for a million: client " << cli::FixedText(cost.client, 1);
   for (const auto& [node, time] : cost.nodes) {
@@ -232,7 +235,8 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
 
 Status RunPhases(const cli::CommandLine& line) {
   LoadOptions options = LoadOptionsOf(line);
-  if (options.outstanding * (options.key_bytes + options.value_bytes + 64) > kOutstandingBytesMax) {
+  if (options.rate == 0 &&
+      options.outstanding * (options.key_bytes + options.value_bytes + 64) > kOutstandingBytesMax) {
     return {Code::kInvalidArgument,
             "--outstanding times --value_bytes is over 128 MiB (lower one of them)"};
   }

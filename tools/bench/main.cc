@@ -44,7 +44,10 @@ Flag Seconds(const char* initial) {
 
 std::vector<Flag> LoadFlags() {
   return {
-      Number("outstanding", "64", "requests without an answer yet, over all clients", 1, 65'536),
+      Number("outstanding", "",
+             "requests without an answer yet, over all clients (default: 64); with --rate, the "
+             "most that there may be (default: 1,000,000)",
+             1, 1'000'000),
       Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 1024),
       {.name = "blocking",
        .kind = FlagKind::kSwitch,

@@ -85,6 +85,18 @@ class TimedTest(unittest.TestCase):
         with Cluster(shards=4) as cluster:
             ran = cluster.Bench("get", "--keys=200", "--rate=10000000", "--clients=100", "--outstanding=1000", "--warmup=1ms", "--seconds=1s")
             self.assertLess(ran["seconds"], 4)
+            # Without that bound they may starve the nodes. Then the last requests end at their deadline.
+            ran = cluster.Bench("get", "--keys=200", "--rate=10000000", "--clients=100", "--timeout=1s", "--warmup=1ms", "--seconds=1s")
+            self.assertLess(ran["seconds"], 4)
+
+    def test_a_rate_keeps_within_outstanding_and_counts_the_wait(self):
+        with Cluster(shards=4) as cluster:
+            with cluster.Under(("put", "--rate=500", "--outstanding=10", "--timeout=500ms")) as ran:
+                with cluster.Frozen():
+                    time.sleep(1.5)
+                time.sleep(1)
+            self.assertTrue(0 < sum(ran["errors"].values()) < 100, ran["errors"])  # 500 without the bound.
+            self.assertGreater(ran["max_us"], 1e6)
 
     def test_a_rate_that_the_program_cannot_keep_is_said(self):
         with Cluster(shards=4) as cluster:
