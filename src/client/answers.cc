@@ -122,7 +122,7 @@ void Engine::OnSuccess(Call* call, wire::Answer&& answer) {
     maps_in_vain_ = routing_.map().version == before ? maps_in_vain_ + 1 : 0;
     if (routing_.map().version != before) OnNewMap();
   }
-  if (call->target == Call::Target::kPrimary) FoundPrimary(ShardId(call->request.shard()), node);
+  if (call->is_for_shard()) OnServed(*call);
   if (call->target == Call::Target::kMetaPrimary) meta_primary_ = node;
   if (call->session != nullptr) {
     call->session->used = std::max(call->session->used, call->asked_at);
@@ -131,11 +131,8 @@ void Engine::OnSuccess(Call* call, wire::Answer&& answer) {
 }
 
 void Engine::OnNewMap() {
-  searches_.resize(routing_.map().shards());
   nodes_.Retain({routing_.nodes().begin(), routing_.nodes().end()});
-  for (std::uint32_t shard = 0; shard < routing_.map().shards(); ++shard) {
-    if (!searches_[shard].paused.empty()) WakePaused(ShardId(shard));
-  }
+  searches_.OnNewMap(routing_.map().shards());
 }
 
 void Engine::OnError(Call* call, const proto::Error& error) {
@@ -148,7 +145,7 @@ void Engine::OnError(Call* call, const proto::Error& error) {
   const bool refused = IsOutcome(why.code());
   if (refused && call->is_write) {
     // The recorded outcome of this sequence number: it stands for every try.
-    FoundPrimary(ShardId(call->request.shard()), node);
+    OnServed(*call);
     return Finish(call, std::move(why));
   }
   if (why.effect() == Effect::kUnknown) call->may_have_happened = true;
@@ -178,6 +175,7 @@ void Engine::OnError(Call* call, const proto::Error& error) {
       if (call->target == Call::Target::kPrimary || call->target == Call::Target::kMetaPrimary) {
         return Fail(call, call->last_error);
       }
+      call->met_damage = true;
       return Ask(call);
     default: return Fail(call, std::move(why));
   }

@@ -97,19 +97,20 @@ std::uint32_t TimeoutsOfABusyNode(const Call& call, const Tuning& tuning) {
   return of_a_primary << std::min(call.unanswered_attempts - kTriesOfASlowRead, 16U);
 }
 
-/// For so long another call's round in vain stands for this one's. Short beside what it has waited
-/// already.
-Duration RoundStandsFor(const Call& call, const Tuning& tuning, MonotonicTime now) {
-  const Duration waited = now - (call.deadline - call.timeout);
-  return std::max(tuning.no_primary.first, waited / 32);
-}
-
 }  // namespace
 
 void Engine::Ask(Call* call) {
   Node* node = Choose(call);
   if (node != nullptr) return SendInTurn(call, node);
   PauseAfterRound(call);
+}
+
+void Engine::AskAll(CallQueue* calls) {
+  while (!calls->empty()) {
+    Call* call = calls->front();
+    call->queued.Leave();
+    Ask(call);
+  }
 }
 
 Node* Engine::Choose(Call* call) {
@@ -287,11 +288,7 @@ void Engine::ServeWaiting(Node* node) {
 void Engine::ScatterWaiting(Node* node) {
   CallQueue scattered;
   for (const Flow flow : kFlows) scattered.Splice(&WaitingAt(node)[flow]);
-  while (!scattered.empty()) {
-    Call* call = scattered.front();
-    call->queued.Leave();
-    Ask(call);
-  }
+  AskAll(&scattered);
 }
 
 void Engine::LeaveWindow(Call* call) {
@@ -384,26 +381,25 @@ void Engine::PauseAfterRound(Call* call) {
     return Fail(call, why.ok() ? Status(Code::kUnavailable, "no node is left to ask") : why);
   }
   if (routing_.has_map()) RefreshMap();
-  if (call->target != Call::Target::kPrimary) return Pause(call, tuning_.no_primary);
-  const ShardId shard(call->request.shard());
-  // Who was refused says nothing of the other calls.
-  if (call->refusal.ok() && !KnowsPrimary(shard)) searches_[shard.value()].in_vain_at = loop_.Now();
-  PauseForPrimary(call);
-}
-
-void Engine::PauseForPrimary(Call* call) {
   Pause(call, tuning_.no_primary);
-  call->paused_at = loop_.Now();
-  searches_[call->request.shard()].paused.PushBack(call);
+  if (!call->is_for_shard() || call->met_damage) return;
+  const bool has_primary =
+      call->target == Call::Target::kPrimary && KnowsPrimary(ShardId(call->request.shard()));
+  // Who was refused says nothing of the other calls.
+  searches_.OnPaused(call, /*in_vain=*/call->refusal.ok() && !has_primary);
 }
 
 void Engine::OnPauseOver(Call* call) {
-  if (!call->queued.linked()) return Ask(call);  // It did not wait for a primary.
+  if (!call->queued.linked()) return Ask(call);  // It is in no search.
   call->queued.Leave();
-  const MonotonicTime now = loop_.Now();
-  const MonotonicTime lately = std::max(call->paused_at, now - RoundStandsFor(*call, tuning_, now));
-  if (searches_[call->request.shard()].in_vain_at > lately) return PauseForPrimary(call);
-  Ask(call);
+  if (!searches_.IsCovered(*call)) return Ask(call);
+  const Backoff& backoff = tuning_.no_primary;
+  if (backoff.Whole(call->pauses) < backoff.most) {  // Polls may be rarer than its own rounds.
+    Pause(call, backoff);
+    return searches_.OnPaused(call, /*in_vain=*/false);
+  }
+  wheel_.Set(&call->alarm, call->deadline);
+  searches_.Park(call);
 }
 
 bool Engine::KnowsPrimary(ShardId shard) const {
@@ -426,19 +422,12 @@ void Engine::Pause(Call* call, const Backoff& backoff, Duration at_least) {
   wheel_.Set(&call->alarm, std::min(call->deadline, loop_.Now() + wait));
 }
 
-void Engine::FoundPrimary(ShardId shard, Node* node) {
-  if (routing_.Primary(shard) != node) routing_.SetPrimary(shard, node);
-  if (!searches_[shard.value()].paused.empty()) WakePaused(shard);
-}
-
-void Engine::WakePaused(ShardId shard) {
-  CallQueue woken;
-  woken.Splice(&searches_[shard.value()].paused);
-  while (!woken.empty()) {
-    Call* call = woken.front();
-    call->queued.Leave();
-    Ask(call);
+void Engine::OnServed(const Call& call) {
+  const ShardId shard(call.request.shard());
+  if (call.target == Call::Target::kPrimary && routing_.Primary(shard) != call.asked) {
+    routing_.SetPrimary(shard, call.asked);
   }
+  searches_.OnServed(call);
 }
 
 void Engine::RefreshMap() {

@@ -50,8 +50,7 @@ struct Call {
   bool one_round = false;
   /// With body and shard; the rest is the engine's.
   proto::Request request;
-  /// If there is one, it is sent in place of `request`, which has only the shard. Target kPrimary,
-  /// no trace.
+  /// If there is one, it is sent in place of `request`, which has only the shard. No trace.
   std::optional<wire::OwnedPointRequest> point;
   /// Of its keys and values.
   std::size_t bytes = 0;
@@ -111,7 +110,7 @@ struct Call {
 
   /// Among all calls of the engine.
   Hook active;
-  /// kPaused: in its shard's list of those to wake when the primary is known.
+  /// kPaused, after a round: in a queue of its search.
   /// kNeedsSession: in its shard's queue for a session.
   /// kWaitsForRoom: in the queue of the node that it would ask.
   Hook queued;
@@ -149,8 +148,10 @@ struct Call {
   const Node* unanswered_by = nullptr;
   MonotonicTime unanswered_since;
   std::uint32_t pauses = 0;
-  /// kPaused, in its shard's list: since when.
+  /// kPaused, in a search: since when.
   MonotonicTime paused_at;
+  /// A replica could not read what it asks for. Its rounds say nothing of other calls then.
+  bool met_damage = false;
   /// Why the last try failed; ok while none has.
   Status last_error;
   /// Why a node that runs does not serve this client, and which; ok when the call has met none, or

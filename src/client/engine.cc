@@ -32,6 +32,7 @@ Engine::Engine(env::Loop& loop, Dialer& dialer, const Tuning& tuning, std::uint6
       nodes_(loop, dialer, tuning_, random_.Fork()),
       routing_(nodes_),
       wheel_(loop, [this](TimerWheel::Alarm* alarm) { OnAlarm(CallOf(alarm)); }),
+      searches_(loop, tuning_.no_primary, [this](CallQueue* calls) { AskAll(calls); }),
       sessions_(loop, tuning_, *this) {}
 
 Engine::~Engine() {

@@ -34,6 +34,7 @@
 #include "client/channel.h"
 #include "client/nodes.h"
 #include "client/routing.h"
+#include "client/searches.h"
 #include "client/sessions.h"
 #include "client/timer_wheel.h"
 #include "client/tuning.h"
@@ -87,12 +88,6 @@ class Engine : private Sessions::Host {
 
  private:
   using ActiveCalls = IntrusiveList<Call, &Call::active>;
-  struct PrimarySearch {
-    /// Their pause ends when the primary is found.
-    CallQueue paused;
-    /// The end of the last round, of any call, after which no primary was known.
-    MonotonicTime in_vain_at = kNever;
-  };
 
   // engine.cc: a call's life.
   /// Has the call ended once its caller asks for that.
@@ -121,6 +116,8 @@ class Engine : private Sessions::Host {
   // attempts.cc: whom to ask.
   /// Asks the next node of the round, or pauses when there is none.
   void Ask(Call* call);
+  /// Empties the queue.
+  void AskAll(CallQueue* calls);
   Node* Choose(Call* call);
   Node* ChooseReplica(Call* call);
   Node* ChooseCandidate(Call* call);
@@ -145,12 +142,10 @@ class Engine : private Sessions::Host {
   void OnAttemptTimeout(Call* call);
   void Pause(Call* call, const Backoff& backoff, Duration at_least = Duration::zero());
   void PauseAfterRound(Call* call);
-  void PauseForPrimary(Call* call);
   void OnPauseOver(Call* call);
   [[nodiscard]] bool KnowsPrimary(ShardId shard) const;
-  /// The node answered as the shard's primary: calls that wait for one go on.
-  void FoundPrimary(ShardId shard, Node* node);
-  void WakePaused(ShardId shard);
+  /// The node that was asked has served the call: others that wait for it go on.
+  void OnServed(const Call& call);
   void RefreshMap();
 
   // replica_reads.cc
@@ -198,8 +193,7 @@ class Engine : private Sessions::Host {
   const std::shared_ptr<Engine* const> self_ = std::make_shared<Engine* const>(this);
   /// Who is thought to lead the meta group; null unknown.
   Node* meta_primary_ = nullptr;
-  /// By shard.
-  std::deque<PrimarySearch> searches_;
+  Searches searches_;
   /// By Node::number: the calls that wait until the node's window has room.
   std::deque<PerFlow<CallQueue>> waiting_;
   /// How many calls have begun to wait there.

@@ -1,6 +1,7 @@
 // A loop whose clock moves only when the test moves it: equal runs every time, and no waiting.
 #pragma once
 
+#include <cstddef>
 #include <deque>
 #include <functional>
 #include <map>
@@ -13,7 +14,10 @@ namespace ringfort::client {
 class VirtualLoop final : public env::Loop {
  public:
   void Post(env::Task task) override { tasks_.push_back(std::move(task)); }
-  [[nodiscard]] MonotonicTime Now() const override { return now_; }
+  [[nodiscard]] MonotonicTime Now() const override {
+    ++clock_readings_;
+    return now_;
+  }
   env::TimerId RunAt(MonotonicTime when, env::Task task) override {
     timers_.emplace(std::pair(when, ++last_timer_), std::move(task));
     times_[last_timer_] = when;
@@ -25,6 +29,9 @@ class VirtualLoop final : public env::Loop {
     timers_.erase({found->second, timer});
     times_.erase(found);
   }
+
+  /// A measure of the work that was done.
+  [[nodiscard]] std::size_t clock_readings() const { return clock_readings_; }
 
   /// Runs what is due until the clock has moved by so much.
   void RunFor(Duration duration) {
@@ -63,6 +70,7 @@ class VirtualLoop final : public env::Loop {
   }
 
   MonotonicTime now_{std::chrono::hours(1)};
+  mutable std::size_t clock_readings_ = 0;
   std::deque<env::Task> tasks_;
   std::map<std::pair<MonotonicTime, env::TimerId>, env::Task> timers_;
   std::map<env::TimerId, MonotonicTime> times_;
