@@ -22,6 +22,8 @@ constexpr std::size_t kOutstandingBytesMax = std::size_t{128} << 20;
 /// Without --outstanding. A request that waits takes about 1 KiB beside its key and value.
 constexpr std::size_t kOutstandingOfAClosedLoop = 64;
 constexpr std::size_t kOutstandingWithARate = 1'000'000;
+/// With kOutstandingBytesMax, the client never refuses a request of a closed loop (see RunLoad).
+constexpr std::uint64_t kClosedLoopMax = 65'536;
 constexpr std::uint64_t kThreadsMax = 4096;
 constexpr std::chrono::milliseconds kProgressInterval{500};
 
@@ -235,6 +237,10 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
 
 Status RunPhases(const cli::CommandLine& line) {
   LoadOptions options = LoadOptionsOf(line);
+  if (options.rate == 0 && options.outstanding > kClosedLoopMax) {
+    return {Code::kInvalidArgument, "without --rate, at most " + cli::CountText(kClosedLoopMax) +
+                                        " requests are outstanding (lower --outstanding)"};
+  }
   if (options.rate == 0 &&
       options.outstanding * (options.key_bytes + options.value_bytes + 64) > kOutstandingBytesMax) {
     return {Code::kInvalidArgument,
