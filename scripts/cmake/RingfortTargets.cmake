@@ -90,15 +90,21 @@ function(ringfort_share_headers)
   endforeach()
 endfunction()
 
-# For a program that only tests. What is tested is optimized in full; the tests are more code than that, and it runs
-# once. There are more than a hundred of them to link.
-function(ringfort_build_quickly target)
+# For code that tests, and whose speed nothing measures. LEVEL takes the place of -O2, and only a sanitizer gets debug
+# information (decision 0048).
+function(ringfort_optimize_less target level)
   if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-    target_compile_options(${target} PRIVATE -Og)
+    target_compile_options(${target} PRIVATE ${level})
     if(NOT RINGFORT_SANITIZE)
       target_compile_options(${target} PRIVATE -g0)
     endif()
   endif()
+endfunction()
+
+# For a program that only tests. What is tested is optimized in full; the tests are more code than that, and it runs
+# once. There are dozens of them to link.
+function(ringfort_build_quickly target)
+  ringfort_optimize_less(${target} -Og)
   if(GOLD_PROGRAM)
     target_link_options(${target} PRIVATE -fuse-ld=gold)
   endif()

@@ -29,8 +29,13 @@ if(NOT RINGFORT_SANITIZE)
 endif()
 
 # cmake -DRINGFORT_PLANTED_NODES="NAME;...": nodes with one of the mistakes of tests/sim/mistakes/ or of this folder in
-# them, which the tool has to find within minutes. An object that is named for the linker wins over that of a library.
-set(RINGFORT_PLANTED_NODES "" CACHE STRING "Mistakes to plant into copies of ringfortd, and to hunt by ringfort-chaos")
+# them, which the tool has to find within minutes.
+set(RINGFORT_PLANTED_NODES "" CACHE STRING "Mistakes to plant into a copy of ringfortd, and to hunt by ringfort-chaos")
+if(RINGFORT_PLANTED_NODES)
+  ringfort_program(ringfortd-planted
+    SOURCES ${PROJECT_SOURCE_DIR}/tools/node/allocator.cc ${PROJECT_SOURCE_DIR}/tools/node/main.cc
+    LINKS ringfort_planted ringfort_server ringfort_dashboard glog::glog ringfort_jemalloc)
+endif()
 # A client was told what is not so: nothing else counts.
 set(told_wrong "fit into no order|said not to happen|shows no moment|stands twice|before it may end|after it must have ended|: (lost|stale|repeated|phantom)")
 foreach(name IN LISTS RINGFORT_PLANTED_NODES)
@@ -38,13 +43,10 @@ foreach(name IN LISTS RINGFORT_PLANTED_NODES)
   if(NOT EXISTS ${patch})
     set(patch ${PROJECT_SOURCE_DIR}/tests/sim/mistakes/${name}.patch)
   endif()
-  ringfort_planted_sources(${patch} ${CMAKE_CURRENT_BINARY_DIR}/planted/${name} planted)
-  ringfort_program(ringfortd-${name}
-    SOURCES ${planted} ${PROJECT_SOURCE_DIR}/tools/node/allocator.cc ${PROJECT_SOURCE_DIR}/tools/node/main.cc
-    LINKS ringfort_server ringfort_dashboard glog::glog ringfort_jemalloc)
   file(STRINGS ${patch} hunt REGEX "^Chaos: ")
   string(REGEX REPLACE "^Chaos: " "" hunt "${hunt}")
   separate_arguments(hunt)
   ringfort_chaos_test(chaos_finds_${name}
-    ARGUMENTS "\"--ringfortd=$<TARGET_FILE:ringfortd-${name}>\"" ${hunt} FINDS "${told_wrong}" TIMEOUT 900)
+    ARGUMENTS "\"--ringfortd=$<TARGET_FILE:ringfortd-planted>\"" ${hunt} FINDS "${told_wrong}" TIMEOUT 900)
+  set_tests_properties(chaos_finds_${name} PROPERTIES ENVIRONMENT RINGFORT_MISTAKE=${name})
 endforeach()

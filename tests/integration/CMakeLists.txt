@@ -6,6 +6,7 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
   target_compile_definitions(ringfort_local_cluster PRIVATE RINGFORTD="$<TARGET_FILE:ringfortd>")
   add_dependencies(ringfort_local_cluster ringfortd)
   ringfort_compile_options(ringfort_local_cluster)
+  ringfort_optimize_less(ringfort_local_cluster -O1)
 
   # What follows the name goes to ringfort_test.
   function(integration_test name)

@@ -5,6 +5,7 @@ add_library(ringfort_chaos STATIC account_clients.cc aftermath.cc certificates.c
   process_faults.cc relay.cc report.cc run.cc run_command.cc sampler.cc script_nodes.cc separate_machines.cc shard_watch.cc slow_wire.cc stock.cc)
 target_link_libraries(ringfort_chaos PUBLIC ringfort_bench ringfort_verify ringfort_asio)
 ringfort_compile_options(ringfort_chaos)
+ringfort_optimize_less(ringfort_chaos -O1)
 
 # Without warnings, sanitizers or libraries of ours: it is in every process that a node starts.
 add_library(ringfort_machine_shim MODULE machine_shim.cc)

@@ -6,10 +6,11 @@ target_link_libraries(ringfort_sim_cluster PUBLIC
   ringfort_client ringfort_net ringfort_node ringfort_sim ringfort_sim_checkers)
 ringfort_compile_options(ringfort_sim_cluster)
 
-# Its own objects: tests/sim/mistakes makes simulators of them, too.
+# Its own objects: tests/sim/mistakes makes a simulator of them, too.
 add_library(ringfort_sim_main OBJECT main.cc)
 target_link_libraries(ringfort_sim_main PRIVATE ringfort_sim_cluster gflags)
 ringfort_compile_options(ringfort_sim_main)
+ringfort_optimize_less(ringfort_sim_main -O1)
 ringfort_program(ringfort-sim
   SOURCES $<TARGET_OBJECTS:ringfort_sim_main>
   LINKS ringfort_sim_cluster gflags)
@@ -17,4 +18,4 @@ ringfort_program(ringfort-sim
 ringfort_test(sim_cluster
   SOURCES cluster_test.cc
   LINKS ringfort_sim_cluster
-  PARTS 6)
+  PARTS 6 SCHEDULE FILLS TIMEOUT 300)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs simulators with a planted mistake until each is found, and fails where one is not.
+"""Runs the simulator with a planted mistake until that is found, and fails where one is not.
 
 Each patch says in its head "Found within: N seeds", and "Found by: CHECKER" once or several times.
 The seeds 1 to N are run, with 3 and with 5 nodes, until such a checker complains. The complaint of
@@ -11,6 +11,7 @@ A change of the protocol moves those seeds; --write names them anew.
 """
 
 import argparse
+import os
 import pathlib
 import re
 import subprocess
@@ -78,13 +79,13 @@ def hunt(bin_dir, name):
 
 def hunt_among(bin_dir, name, seeds):
     """Found or not, at which seed, by what, and after how many simulated seconds."""
-    simulator = bin_dir / f"ringfort-sim-{name}"
+    simulator = bin_dir / "ringfort-sim-planted"
     if not simulator.exists():
         sys.exit(f"error: there is no {simulator} (build it: cmake --build --target {simulator.name})")
     run = subprocess.run(
         [str(simulator), "--stop", "--nodes=3,5", f"--seconds={SECONDS}", f"--seed={seeds.start}",
          f"--runs={len(seeds)}", *re.findall(r"^Run with: (--\S+)$", head_of(name), re.MULTILINE)],
-        capture_output=True, text=True)
+        env=dict(os.environ, RINGFORT_MISTAKE=name), capture_output=True, text=True)
     wrong = re.search(r"seed (\d+), (\d+) nodes: WRONG.*\n  (.*)", run.stdout)
     total = re.search(r"calls, (\d+) simulated s", run.stdout)
     if wrong:
@@ -95,13 +96,13 @@ def hunt_among(bin_dir, name, seeds):
         seed = re.search(r"--seed=(\d+) .*--nodes=(\d+)", run.stderr)
         return True, f"{seed.group(1)} ({seed.group(2)} nodes)", "a check in src/", "-", check[0]
     if run.returncode != 0:
-        sys.exit(f"error: ringfort-sim-{name} ended with {run.returncode}:\n{run.stderr}")
+        sys.exit(f"error: the simulator with {name} ended with {run.returncode}:\n{run.stderr}")
     return False, "-", "NOT FOUND", total.group(1), "no checker noticed it"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--bin", required=True, type=pathlib.Path, help="where ringfort-sim-* are")
+    parser.add_argument("--bin", required=True, type=pathlib.Path, help="where ringfort-sim-planted is")
     parser.add_argument("--all", action="store_true", help="every mistake")
     parser.add_argument("--write", action="store_true", help="each patch is to begin at the seed that found it")
     parser.add_argument("names", nargs="*")
