@@ -48,7 +48,11 @@ auto QuorumValue(const Members& members, ValueOf value_of) -> decltype(value_of(
   using Value = decltype(value_of(ReplicaId()));
   auto reached = [&](const std::vector<Member>& voters) {
     RF_CHECK(!voters.empty());
-    // On the way of each read and each acknowledgement: usual sets need no allocation.
+    // On the way of each read and each acknowledgement: usual sets need no sort, and no allocation.
+    if (voters.size() == 3) {
+      const auto [low, high] = std::minmax({value_of(voters[0].id), value_of(voters[1].id)});
+      return Value(std::clamp(value_of(voters[2].id), low, high));
+    }
     std::array<Value, 9> few{};
     std::vector<Value> many(voters.size() > few.size() ? voters.size() : 0);
     const std::span<Value> values(many.empty() ? few.data() : many.data(), voters.size());

@@ -278,7 +278,7 @@ void Raft::AdvanceCommit(MonotonicTime now) {
     MaintainMembers(now);
     if (role_ != Role::kPrimary) return;
   }
-  replicated_to_all_ = std::max(replicated_to_all_, HeldByAll());
+  if (replicated_to_all_ < commit_) replicated_to_all_ = std::max(replicated_to_all_, HeldByAll());
 }
 
 LogIndex Raft::HeldByAll() const {
