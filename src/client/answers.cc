@@ -60,6 +60,7 @@ void Engine::NoteSpeed(const Call& call, const wire::Answer& answer) {
   const bool is_first = call.unanswered_attempts == 0;
   // The answers of one sync come together, with no new call between them.
   if (!WaitingAt(node)[call.flow()].empty()) node->window.UsedUp(call.flow());
+  node->throttles[call.flow()].OnAnswered(ShardId(call.request.shard()));
   node->window.Quick(call.charged, call.flow(), call.asked_at, now,
                      is_logged && is_first ? Window::Way::kLog : Window::Way::kNode);
   if (is_logged && is_first && call.was_alone) node->window.Alone(now - call.asked_at, now);

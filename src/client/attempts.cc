@@ -31,9 +31,14 @@ bool MayPass(const Call& call, const Node& node) {
   return node.window.FitsReserve(Charge(call, node), call.flow());
 }
 
-/// Reads the clock only where the throttle holds something back.
-void EndThrottleIfDue(Node* node, Flow flow, const env::Loop& loop) {
-  if (node->window.IsThrottled(flow)) node->window.EndThrottleIfDue(flow, loop.Now());
+/// The flow has all that its throttle allows. Then it waits for no room that others could leave.
+bool IsThrottled(const Node& node, Flow flow) {
+  return node.throttles[flow].IsFull(node.window.requests(flow));
+}
+
+bool IsThrottled(const Node& node, const Call& call) {
+  return IsThrottled(node, call.flow()) &&
+         !node.throttles[call.flow()].Spares(ShardId(call.request.shard()));
 }
 
 std::uint32_t MillisecondsLeft(Duration left) {
@@ -149,10 +154,7 @@ Node* Engine::ChooseReplica(Call* call) {
     std::vector<Node*> good;
     std::copy_if(replicas.begin(), replicas.end(), std::back_inserter(good),
                  [&](const Node* node) { return node->trust == Trust::kGood && may_ask(node); });
-    for (Node* node : good) EndThrottleIfDue(node, call->flow(), loop_);
-    const auto is_throttled = [call](const Node* node) {
-      return node->window.IsThrottled(call->flow());
-    };
+    const auto is_throttled = [call](const Node* node) { return IsThrottled(*node, *call); };
     if (!std::ranges::all_of(good, is_throttled)) std::erase_if(good, is_throttled);
     if (!good.empty()) return take(ChooseNearest(good));
   }
@@ -203,8 +205,9 @@ void Engine::FillCandidates(Call* call) {
 }
 
 PerFlow<CallQueue>& Engine::WaitingAt(const Node* node) {
-  while (waiting_.size() <= node->number) waiting_.emplace_back();
-  return waiting_[node->number];
+  while (waiting_.size() <= node->number)
+    waiting_.push_back(std::make_unique<PerFlow<CallQueue>>());
+  return *waiting_[node->number];
 }
 
 void Engine::SendInTurn(Call* call, Node* node) {
@@ -214,14 +217,12 @@ void Engine::SendInTurn(Call* call, Node* node) {
   if (call->unanswered_by == node && node->trust == Trust::kGood) {
     node->window.Returned(charge, call->unanswered_since, loop_.Now(), call->way());
   }
-  EndThrottleIfDue(node, call->flow(), loop_);
   PerFlow<CallQueue>& waiting = WaitingAt(node);
-  const bool in_turn =
-      serving_ == node || std::ranges::all_of(kFlows, [&](Flow flow) {
-        return waiting[flow].empty() ||
-               (flow != call->flow() && (MayPass(*call, *node) || node->window.IsThrottled(flow)));
-      });
-  if (!in_turn || !node->window.HasRoom(charge, call->flow())) {
+  const bool in_turn = serving_ == node || std::ranges::all_of(kFlows, [&](Flow flow) {
+                         return waiting[flow].empty() || IsThrottled(*node, flow) ||
+                                (flow != call->flow() && MayPass(*call, *node));
+                       });
+  if (!in_turn || IsThrottled(*node, *call) || !node->window.HasRoom(charge, call->flow())) {
     // Nobody stands in line at a node that does not answer.
     return node->trust == Trust::kGood ? WaitForRoom(call, node) : PauseAfterRound(call);
   }
@@ -261,9 +262,7 @@ Call* Engine::NextWithRoom(Node* node) {
   Call* oldest = nullptr;
   Call* passing = nullptr;
   for (const Flow flow : kFlows) {
-    if (waiting[flow].empty()) continue;
-    EndThrottleIfDue(node, flow, loop_);
-    if (node->window.IsThrottled(flow)) continue;
+    if (waiting[flow].empty() || IsThrottled(*node, flow)) continue;
     Call* const call = NextOf(waiting[flow], node->window.latency(flow), loop_.Now());
     oldest = older(oldest, call);
     if (MayPass(*call, *node) && has_room(call)) passing = older(passing, call);
@@ -291,14 +290,35 @@ void Engine::ScatterWaiting(Node* node) {
   AskAll(&scattered);
 }
 
+void Engine::NoteMiss(const Call& call) {
+  Node* const node = call.asked;
+  const Flow flow = call.flow();
+  const MonotonicTime now = loop_.Now();
+  node->window.GivenUp(flow, call.asked_at, now, call.way());
+  if (now - call.asked_at <= call.timeout / 2) return;
+  const std::optional<MonotonicTime> ends_at = node->throttles[flow].OnMissed(
+      ShardId(call.request.shard()), node->window.requests(flow), call.asked_at, now);
+  if (!ends_at) return;
+  loop_.RunAt(*ends_at, [weak = std::weak_ptr(self_), node, flow] {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    node->throttles[flow].End();
+    (*self)->ServeWaiting(node);
+  });
+}
+
 void Engine::LeaveWindow(Call* call) {
   if (call->charged == 0) return;
   call->asked->window.Ended(std::exchange(call->charged, 0), call->flow());
+  if (call->was_spared) call->asked->throttles[call->flow()].OnSparedEnded();
 }
 
 void Engine::Send(Call* call, Node* node) {
   call->was_alone = node->window.IsNearlyEmpty();
-  if (call->charged > 0) node->window.Sent(call->charged, call->flow());
+  if (call->charged > 0) {
+    node->window.Sent(call->charged, call->flow());
+    call->was_spared = node->throttles[call->flow()].OnSent(ShardId(call->request.shard()));
+  }
   const MonotonicTime now = loop_.Now();
   call->stage = Call::Stage::kTrying;
   ++call->attempts;
@@ -349,7 +369,7 @@ void Engine::OnAttemptTimeout(Call* call) {
     call->received_before = received;
     ProbeIfSlow(*call, now, &nodes_);
     wheel_.Set(&call->alarm, std::min(call->deadline, now + AttemptTimeout(*call)));
-    return ServeWaiting(node);  // A throttle may have ended behind this try.
+    return;
   }
   const auto waited = std::chrono::ceil<std::chrono::milliseconds>(now - call->asked_at);
   call->last_error = {Code::kUnavailable, node->Name() + " did not answer within " +

@@ -130,6 +130,8 @@ struct Call {
   std::size_t charged = 0;
   /// That window was nearly empty.
   bool was_alone = false;
+  /// It does not count for the limit of the node's Throttle.
+  bool was_spared = false;
   /// How many of this try's timeouts have passed.
   std::uint32_t timeouts = 0;
 

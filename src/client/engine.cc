@@ -144,9 +144,7 @@ void Engine::OnDeadline(Call* call) {
   if (unanswered) {
     Node* asked = call->asked;
     const bool quiet = asked->answers == call->answers_before;
-    if (call->charged > 0) {
-      asked->window.GivenUp(call->flow(), call->timeout, call->asked_at, loop_.Now(), call->way());
-    }
+    if (call->charged > 0) NoteMiss(*call);
     GiveTryUp(call);
     if (quiet) nodes_.Doubt(asked);
     Fail(call, {Code::kDeadlineExceeded, no_primary + asked->Name() +

@@ -18,7 +18,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <span>
@@ -126,6 +125,8 @@ class Engine : private Sessions::Host {
   void SendInTurn(Call* call, Node* node);
   void WaitForRoom(Call* call, Node* node);
   void Send(Call* call, Node* node);
+  /// Its try was on its way at its deadline: tells the node's window and throttle.
+  void NoteMiss(const Call& call);
   /// Takes the call's try out of its node's window.
   void LeaveWindow(Call* call);
   [[nodiscard]] PerFlow<CallQueue>& WaitingAt(const Node* node);
@@ -189,13 +190,13 @@ class Engine : private Sessions::Host {
   /// Those that may be stopped, by Call::number.
   std::unordered_map<std::uint64_t, Call*> stoppable_;
   std::uint64_t last_number_ = 0;
-  /// Who wants a call stopped may be heard when the engine is gone.
+  /// Who wants a call stopped, or a throttle ended, may be heard when the engine is gone.
   const std::shared_ptr<Engine* const> self_ = std::make_shared<Engine* const>(this);
   /// Who is thought to lead the meta group; null unknown.
   Node* meta_primary_ = nullptr;
   Searches searches_;
   /// By Node::number: the calls that wait until the node's window has room.
-  std::deque<PerFlow<CallQueue>> waiting_;
+  std::vector<std::unique_ptr<PerFlow<CallQueue>>> waiting_;
   /// How many calls have begun to wait there.
   std::uint64_t turns_ = 0;
   /// Whose waiting calls are being sent: they pass those behind them.

@@ -39,9 +39,12 @@ void Intake::Turn() {
   for (std::size_t i = 0;
        i < 2 * kCallsPerTurn && !waiting_.empty() && waiting_.front()->deadline <= now; ++i)
     StartOldest();
+  const Duration turn = now - std::exchange(full_turn_at_, now);
+  const auto turns = static_cast<Duration::rep>(1 + waiting_.size() / kCallsPerTurn);
   for (std::size_t i = 0; i < kCallsPerTurn && !waiting_.empty(); ++i) {
     const Call& oldest = *waiting_.front();
-    oldest.deadline - now < oldest.timeout / 2 ? StartNewest() : StartOldest();
+    const Duration left = oldest.deadline - now;
+    left < oldest.timeout / 2 && left / turns < turn ? StartNewest() : StartOldest();
   }
   loop_.Defer([this] { Turn(); });
 }

@@ -20,8 +20,9 @@ namespace ringfort::client {
 /// that come faster than it starts them leave it no time to end one well (Mogul and Ramakrishnan,
 /// Eliminating Receive Livelock in an Interrupt-Driven Kernel, 1997, section 5.2).
 ///
-/// Calls start in their order. But while more wait than a turn takes, and the oldest has used half
-/// of its time, the newest start first, and the oldest only once their time is over.
+/// Calls start in their order. But while the oldest has used half of its time, and the rest is too
+/// short to start all that wait, the newest start first, and the oldest only once their time is
+/// over.
 class Intake {
  public:
   using Start = std::function<void(std::unique_ptr<Call>)>;
@@ -57,6 +58,8 @@ class Intake {
   // Of the loop.
   std::vector<std::unique_ptr<Call>> collected_;  ///< Empty; its memory is used again.
   std::deque<std::unique_ptr<Call>> waiting_;
+  /// When the last turn began that could not start all.
+  MonotonicTime full_turn_at_ = loop_.Now();
 };
 
 }  // namespace ringfort::client

@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "client/channel.h"
 #include "client/latency.h"
+#include "client/throttle.h"
 #include "client/tuning.h"
 #include "client/window.h"
 #include "env/loop.h"
@@ -46,6 +47,7 @@ struct Node {
 
   // Of the engine alone.
   Window window;
+  PerFlow<Throttle> throttles;
   Latency latency;
   /// What an answer to a read takes, on average: it travels as well. 0 for writes.
   PerFlow<std::size_t> answer_bytes;

@@ -57,7 +57,9 @@ bool Searches::IsCovered(const Call& call) {
 void Searches::Park(Call* call) {
   Search& search = SearchOf(*call);
   search.parked.PushBack(call);
-  if (search.poll == 0) PlanPoll(&search, CoveredUntil(search, *call));
+  if (search.poll != 0) return;
+  search.polled_at = loop_.Now();
+  PlanPoll(&search, CoveredUntil(search, *call));
 }
 
 void Searches::NoteServed(const Call& call) {
@@ -89,9 +91,11 @@ void Searches::Poll(Search* search, MonotonicTime in_vain_at) {
   search->poll = 0;
   CallQueue& parked = search->parked;
   if (parked.empty()) return;
-  if (search->in_vain_at != in_vain_at) {
+  const MonotonicTime now = loop_.Now();
+  if (search->in_vain_at != in_vain_at && now < search->polled_at + pauses_.most) {
     return PlanPoll(search, CoveredUntil(*search, *parked.front()));
   }
+  search->polled_at = now;
   CallQueue calls;
   std::size_t taken = 0;
   for (; taken < search->poll_calls && !parked.empty(); ++taken) {
@@ -100,7 +104,7 @@ void Searches::Poll(Search* search, MonotonicTime in_vain_at) {
     calls.PushBack(call);
   }
   search->poll_calls = 2 * taken;
-  if (!parked.empty()) PlanPoll(search, loop_.Now() + pauses_.first);
+  if (!parked.empty()) PlanPoll(search, now + pauses_.first);
   ask_all_(&calls);
 }
 

@@ -22,7 +22,8 @@ namespace ringfort::client {
 /// or is parked once its pauses grow no more. So a call costs the same however long it waits.
 ///
 /// A search polls for its parked calls: it lets one of them ask. Until a round is in vain again,
-/// each further poll lets twice as many ask.
+/// each further poll lets twice as many ask. Rounds of other calls put a poll off, but not for more
+/// than two of the longest pauses: those calls may need a younger copy.
 ///
 /// Takes only calls that are for a shard. They may leave its queues at any time. Lives on the
 /// client's loop.
@@ -62,6 +63,8 @@ class Searches {
     MonotonicTime served_at = kNever;
     /// Set while calls are parked; else it may be 0.
     env::TimerId poll = 0;
+    /// When a poll last let calls ask, or the first was parked.
+    MonotonicTime polled_at = kNever;
     /// How many the next poll lets ask.
     std::size_t poll_calls = 1;
   };

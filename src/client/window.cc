@@ -44,7 +44,6 @@ void Window::Quick(std::size_t bytes, Flow flow, MonotonicTime sent_at, Monotoni
                    Way way) {
   const Duration took = now - sent_at;
   latency_[flow] = took;
-  throttles_[flow].OnAnswered();
   if (IsLarge(bytes)) {
     large_latency_ = took;
     large_answered_at_ = now;
@@ -125,9 +124,7 @@ void Window::Overdue(std::size_t bytes, Flow flow, MonotonicTime sent_at, Monoto
   if (!IsSmallWrite(bytes, way) || !writes_.IsExpected(sent_at, now)) Congested(sent_at, now);
 }
 
-void Window::GivenUp(Flow flow, Duration timeout, MonotonicTime sent_at, MonotonicTime now,
-                     Way way) {
-  if (now - sent_at > timeout / 2) throttles_[flow].OnMissed(flow_requests_[flow], sent_at, now);
+void Window::GivenUp(Flow flow, MonotonicTime sent_at, MonotonicTime now, Way way) {
   latency_[flow] = std::max(latency_[flow], now - sent_at);
   if (IsSlow(now - sent_at, way)) Congested(sent_at, now);
 }

@@ -7,7 +7,6 @@
 
 #include "base/time.h"
 #include "client/flow.h"
-#include "client/throttle.h"
 #include "client/tuning.h"
 #include "client/write_latency.h"
 
@@ -19,8 +18,7 @@ namespace ringfort::client {
 /// round trip: additive increase, multiplicative decrease (Chiu and Jain, Analysis of the Increase
 /// and Decrease Algorithms, 1989, section 3), with delay as the signal (Brakmo and Peterson, TCP
 /// Vegas, 1995, section 3.2). One large request may always be on its way, whatever its size, and
-/// beside it the narrowest window of small ones for each flow, unless its Throttle is on. Lives on
-/// the client's loop.
+/// beside it the narrowest window of small ones for each flow. Lives on the client's loop.
 class Window {
  public:
   /// What an answer has waited for. Each way is compared with its own shortest time: a far follower
@@ -31,7 +29,6 @@ class Window {
 
   /// Whether a request of `bytes` may leave now.
   [[nodiscard]] bool HasRoom(std::size_t bytes, Flow flow) const {
-    if (IsThrottled(flow)) return false;
     if (IsLarge(bytes) && large_bytes_ == 0) return true;
     if (requests_ >= static_cast<std::size_t>(requests_max_) &&
         flow_requests_[flow] >= tuning_->requests_least) {
@@ -39,11 +36,6 @@ class Window {
     }
     return bytes_ + bytes <= static_cast<std::size_t>(bytes_max_) || FitsReserve(bytes, flow);
   }
-  /// The flow has all that its Throttle allows. Then it waits for no room that others could leave.
-  [[nodiscard]] bool IsThrottled(Flow flow) const {
-    return !throttles_[flow].Allows(flow_requests_[flow]);
-  }
-  void EndThrottleIfDue(Flow flow, MonotonicTime now) { throttles_[flow].EndIfDue(now); }
   /// Its flow may have these bytes, whatever the others have.
   [[nodiscard]] bool FitsReserve(std::size_t bytes, Flow flow) const {
     return !IsLarge(bytes) && small_bytes_[flow] + bytes <= tuning_->bytes_least;
@@ -70,9 +62,8 @@ class Window {
   void Congested(MonotonicTime sent_at, MonotonicTime now);
   /// It had no answer within its time limit.
   void Overdue(std::size_t bytes, Flow flow, MonotonicTime sent_at, MonotonicTime now, Way way);
-  /// A request sent at `sent_at` has missed the deadline of a call with that `timeout`. Before its
-  /// Ended().
-  void GivenUp(Flow flow, Duration timeout, MonotonicTime sent_at, MonotonicTime now, Way way);
+  /// A request sent at `sent_at` has missed its call's deadline. Before its Ended().
+  void GivenUp(Flow flow, MonotonicTime sent_at, MonotonicTime now, Way way);
   /// A request that has had no answer here since `sent_at` is to be sent here again.
   void Returned(std::size_t bytes, MonotonicTime sent_at, MonotonicTime now, Way way) {
     if (IsSmallWrite(bytes, way)) writes_.NoteReturn(sent_at, now);
@@ -93,6 +84,7 @@ class Window {
   /// How long the flow's last answer took, or one was waited for since.
   [[nodiscard]] Duration latency(Flow flow) const { return latency_[flow]; }
   [[nodiscard]] std::size_t requests() const { return requests_; }
+  [[nodiscard]] std::size_t requests(Flow flow) const { return flow_requests_[flow]; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
@@ -143,7 +135,6 @@ class Window {
   /// The most that was on its way since the window last shrank.
   std::size_t requests_peak_ = 0;
   std::size_t bytes_peak_ = 0;
-  PerFlow<Throttle> throttles_;
   PerFlow<bool> used_up_;
   PerFlow<Duration> latency_;
   /// How long the last large answer took, for half a minute after `large_answered_at_`.

@@ -77,6 +77,38 @@ TEST_F(IntakeTest, WhereCallsComeTooFastMostOfThoseThatStartHaveTime) {
   EXPECT_EQ(started_.size(), added_);
 }
 
+// The run: each callback makes the next call, and the loop stands still once. The newest calls went
+// first from then on, until the time of all others was over.
+TEST_F(IntakeTest, ABacklogThatIsSoonServedKeepsItsOrderAfterAPause) {
+  Add(8 * kTurn);
+  loop_.Skip(60ms);
+  const MonotonicTime end = loop_.Now() + 100ms;
+  std::size_t expired = 0;
+  on_start_ = [&](const Call& call) {
+    if (loop_.Now() >= call.deadline) ++expired;
+    loop_.Skip(1us);
+    if (loop_.Now() < end) Add(1);
+  };
+  loop_.RunFor(1s);
+  EXPECT_EQ(expired, 0U);
+  EXPECT_EQ(started_.size(), added_);
+}
+
+TEST_F(IntakeTest, WhereCallsComeALittleTooFastMostOfThoseThatStartHaveTime) {
+  const MonotonicTime end = loop_.Now() + 4s;
+  std::size_t served = 0;
+  std::size_t with_time = 0;
+  on_start_ = [&](const Call& call) {
+    if (loop_.Now() >= std::min(end, call.deadline)) return;
+    if (call.deadline - loop_.Now() > 30ms) ++with_time;
+    loop_.Skip(20us);
+    Add(++served % 10 == 0 ? 2 : 1);
+  };
+  Add(1);
+  loop_.RunFor(5s);
+  EXPECT_GT(with_time, served / 10 * 9);
+}
+
 TEST_F(IntakeTest, AtItsEndAllThatWaitStartAndLaterOnesAreRefused) {
   Add(3 * kTurn);
   loop_.Post([&] {

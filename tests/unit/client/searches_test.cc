@@ -78,6 +78,16 @@ TEST_P(WaitingGets, AreNotHeldBackByCallsThatNeedMore) {
   ExpectAllToEnd(Code::kNotFound, 0ms);
 }
 
+// The run: ages of 600 ms and of 1 s are in one search. Each round in vain put its poll off.
+TEST_P(WaitingGets, AreNotHeldBackByCallsThatNeedALittleMore) {
+  refuses_ = [](const proto::Get& get) { return get.max_age_ms() == 600; };
+  for (int ms = 0; ms < 300; ++ms) {
+    Get(KeyIn(0), {.max_age = 600ms});
+    loop_.RunFor(1ms);
+  }
+  ExpectAllToEnd(Code::kNotFound, 0ms);
+}
+
 TEST_P(WaitingGets, AreNotHeldBackByAKeyThatIsNotServedWhileOthersAre) {
   refuses_ = [](const proto::Get& get) { return get.keys(0).shard_key() == KeyIn(0, 1); };
   for (int ms = 0; ms < 100; ++ms) {

@@ -83,7 +83,7 @@ TEST_F(WindowTest, LongWritesAreExpectedWhereTheirAnswersComeInBursts) {
 // The run: each put was sent just before its deadline. So none was answered, and none told how long
 // a put takes.
 TEST_F(WindowTest, AFlowsLatencyGrowsByTriesWithoutAnAnswer) {
-  window_.GivenUp(Flow::kWrites, 1s, now_, now_ + 30ms, Window::Way::kLog);
+  window_.GivenUp(Flow::kWrites, now_, now_ + 30ms, Window::Way::kLog);
   window_.Quick(100, Flow::kGets, now_, now_ + 1ms);
   EXPECT_EQ(window_.latency(Flow::kWrites), 30ms);
   window_.Overdue(100, Flow::kWrites, now_, now_ + 300ms, Window::Way::kLog);
@@ -610,6 +610,58 @@ TEST_F(ShortDeadlines, OfGetsHoldNoLargePutBack) {
   const MonotonicTime began = loop_.Now();
   EXPECT_TRUE(Wait(Put(KeyIn(0, 1), std::string(200'000, 'v'))).ok());
   EXPECT_LT(loop_.Now() - began, 1ms);
+}
+
+// The run: the gets of one busy shard were all late. They took the one request that the limit left.
+TEST_F(ShortDeadlines, OfOneShardHoldNoOtherShardBack) {
+  cluster_.SetPrimaries(1);
+  Await(Get(KeyIn(1)));
+  cluster_.service_time = [](std::uint32_t /*node*/, const proto::Request& request) {
+    return request.has_get() && request.shard() == 0 ? Duration(1s) : Duration(0);
+  };
+  std::vector<Handle<Result<Found>>> others;
+  for (int i = 0; i < 6000; ++i) {
+    Get(KeyIn(0), {.timeout = 30ms});
+    for (int j = 0; i % 200 == 0 && j < 3; ++j) others.push_back(Get(KeyIn(1), {.timeout = 30ms}));
+    loop_.RunFor(500us);
+  }
+  for (const auto& get : others) ASSERT_EQ(Wait(get).status().code(), Code::kNotFound);
+  EXPECT_LT(cluster_.arrivals.size(), 1000U) << "the slow shard is still limited";
+}
+
+TEST_F(ShortDeadlines, AreMetAgainAfterAStallOfTheirShardWhileOthersAreBusy) {
+  cluster_.SetPrimaries(1);
+  Await(Get(KeyIn(1)));
+  Duration delay = 1s;
+  cluster_.service_time = [&delay](std::uint32_t /*node*/, const proto::Request& request) {
+    return request.shard() == 0 ? delay : Duration(250ms);
+  };
+  for (int i = 0; i < 600; ++i) {
+    Get(KeyIn(0), {.timeout = 30ms});
+    loop_.RunFor(500us);
+  }
+  delay = 0ms;
+  for (int i = 0; i < 20; ++i) Get(KeyIn(1));
+  loop_.RunFor(50ms);
+  EXPECT_EQ(Wait(Get(KeyIn(0), {.timeout = 30ms})).status().code(), Code::kNotFound);
+}
+
+// The run: a call with much time had the one request, and nothing served the others at the end.
+TEST_F(ShortDeadlines, WhoWaitsGoesOnWhenTheLimitEnds) {
+  Duration delay = 5s;
+  DelayGetsOfNode1([&delay] { return delay; });
+  const MonotonicTime began = loop_.Now();
+  while (loop_.Now() < began + 950ms) {
+    Get(KeyIn(0), {.timeout = 30ms});
+    loop_.RunFor(500us);
+  }
+  loop_.RunFor(50ms);
+  Get(KeyIn(0));
+  loop_.RunFor(1ms);
+  delay = 0ms;
+  EXPECT_EQ(Wait(Get(KeyIn(0))).status().code(), Code::kNotFound);
+  EXPECT_GT(loop_.Now() - began, 1050ms) << "the limit began after 60 ms, and lasts for 1 s";
+  EXPECT_LT(loop_.Now() - began, 1100ms);
 }
 
 TEST_F(ShortDeadlines, AreMetByAnotherReplica) {
