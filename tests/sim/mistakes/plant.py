@@ -76,7 +76,7 @@ def main():
             sys.exit(f"error: {patch} changes {args.file} outside the body of a function "
                      "(plant the same mistake into one of several lines)")
     args.out.parent.mkdir(parents=True, exist_ok=True)
-    args.out.write_text(with_all(original, mistakes, args.file))
+    args.out.write_text(with_all(original, mistakes, args.root / args.file))
 
 
 if __name__ == "__main__":
