@@ -59,7 +59,7 @@ void Engine::NoteSpeed(const Call& call, const wire::Answer& answer) {
       (!answer->has_error() || IsOutcome(static_cast<Code>(answer->error().code())));
   const bool is_first = call.unanswered_attempts == 0;
   // The answers of one sync come together, with no new call between them.
-  if (!WaitingAt(node)[call.flow()].empty()) node->window.UsedUp(call.flow());
+  if (WaitingAt(node).Has(call.flow())) node->window.UsedUp(call.flow());
   node->throttles[call.flow()].OnAnswered(ShardId(call.request.shard()));
   node->window.Quick(call.charged, call.flow(), call.asked_at, now,
                      is_logged && is_first ? Window::Way::kLog : Window::Way::kNode);

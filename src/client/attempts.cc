@@ -26,7 +26,7 @@ std::size_t Charge(const Call& call, const Node& node) {
   return std::max(call.bytes, node.answer_bytes[call.flow()]) + kRequestBytes;
 }
 
-/// Before the waiting calls of other flows. Each flow keeps its own order.
+/// Before the waiting calls of other flows. Not before those of its own.
 bool MayPass(const Call& call, const Node& node) {
   return node.window.FitsReserve(Charge(call, node), call.flow());
 }
@@ -204,9 +204,8 @@ void Engine::FillCandidates(Call* call) {
   if (call->target == Call::Target::kMetaPrimary) call->hint = meta_primary_;
 }
 
-PerFlow<CallQueue>& Engine::WaitingAt(const Node* node) {
-  while (waiting_.size() <= node->number)
-    waiting_.push_back(std::make_unique<PerFlow<CallQueue>>());
+Engine::Waiting& Engine::WaitingAt(const Node* node) {
+  while (waiting_.size() <= node->number) waiting_.push_back(std::make_unique<Waiting>());
   return *waiting_[node->number];
 }
 
@@ -217,11 +216,13 @@ void Engine::SendInTurn(Call* call, Node* node) {
   if (call->unanswered_by == node && node->trust == Trust::kGood) {
     node->window.Returned(charge, call->unanswered_since, loop_.Now(), call->way());
   }
-  PerFlow<CallQueue>& waiting = WaitingAt(node);
-  const bool in_turn = serving_ == node || std::ranges::all_of(kFlows, [&](Flow flow) {
-                         return waiting[flow].empty() || IsThrottled(*node, flow) ||
-                                (flow != call->flow() && MayPass(*call, *node));
-                       });
+  const Waiting& waiting = WaitingAt(node);
+  const auto is_not_before = [&](Flow flow) {
+    const bool wants_room = !waiting.for_window[flow].empty() ||
+                            (!waiting.for_throttle[flow].empty() && !IsThrottled(*node, flow));
+    return !wants_room || (flow != call->flow() && MayPass(*call, *node));
+  };
+  const bool in_turn = serving_ == node || std::ranges::all_of(kFlows, is_not_before);
   if (!in_turn || IsThrottled(*node, *call) || !node->window.HasRoom(charge, call->flow())) {
     // Nobody stands in line at a node that does not answer.
     return node->trust == Trust::kGood ? WaitForRoom(call, node) : PauseAfterRound(call);
@@ -243,7 +244,10 @@ void Engine::WaitForRoom(Call* call, Node* node) {
   call->asked_mask &= ~MaskBit(routing_.Replicas(ShardId(call->request.shard())), node);
   wheel_.Set(&call->alarm, call->deadline);
   call->turn = ++turns_;
-  WaitingAt(node)[call->flow()].PushBack(call);
+  Waiting& waiting = WaitingAt(node);
+  PerFlow<CallQueue>& queues =
+      IsThrottled(*node, *call) ? waiting.for_throttle : waiting.for_window;
+  queues[call->flow()].PushBack(call);
 }
 
 Duration Engine::WriteLatencyOf(ShardId shard) const {
@@ -252,7 +256,7 @@ Duration Engine::WriteLatencyOf(ShardId shard) const {
 }
 
 Call* Engine::NextWithRoom(Node* node) {
-  PerFlow<CallQueue>& waiting = WaitingAt(node);
+  const Waiting& waiting = WaitingAt(node);
   const auto has_room = [node](const Call* call) {
     return node->window.HasRoom(Charge(*call, *node), call->flow());
   };
@@ -261,11 +265,15 @@ Call* Engine::NextWithRoom(Node* node) {
   };
   Call* oldest = nullptr;
   Call* passing = nullptr;
-  for (const Flow flow : kFlows) {
-    if (waiting[flow].empty() || IsThrottled(*node, flow)) continue;
-    Call* const call = NextOf(waiting[flow], node->window.latency(flow), loop_.Now());
+  const auto look_at = [&](const CallQueue& queue, Flow flow) {
+    if (queue.empty()) return;
+    Call* const call = NextOf(queue, node->window.latency(flow), loop_.Now());
     oldest = older(oldest, call);
     if (MayPass(*call, *node) && has_room(call)) passing = older(passing, call);
+  };
+  for (const Flow flow : kFlows) {
+    look_at(waiting.for_window[flow], flow);
+    if (!IsThrottled(*node, flow)) look_at(waiting.for_throttle[flow], flow);
   }
   return oldest != nullptr && has_room(oldest) ? oldest : passing;
 }
@@ -286,7 +294,10 @@ void Engine::ServeWaiting(Node* node) {
 
 void Engine::ScatterWaiting(Node* node) {
   CallQueue scattered;
-  for (const Flow flow : kFlows) scattered.Splice(&WaitingAt(node)[flow]);
+  for (const Flow flow : kFlows) {
+    scattered.Splice(&WaitingAt(node).for_throttle[flow]);
+    scattered.Splice(&WaitingAt(node).for_window[flow]);
+  }
   AskAll(&scattered);
 }
 

@@ -86,6 +86,17 @@ class Engine : private Sessions::Host {
   void Shutdown();
 
  private:
+  /// The calls that wait for their turn at one node. One whose turn at the window finds the
+  /// throttle full changes its queue: so it holds no call back that the throttle spares.
+  struct Waiting {
+    PerFlow<CallQueue> for_window;
+    PerFlow<CallQueue> for_throttle;
+
+    [[nodiscard]] bool Has(Flow flow) const {
+      return !for_window[flow].empty() || !for_throttle[flow].empty();
+    }
+  };
+
   using ActiveCalls = IntrusiveList<Call, &Call::active>;
 
   // engine.cc: a call's life.
@@ -129,7 +140,7 @@ class Engine : private Sessions::Host {
   void NoteMiss(const Call& call);
   /// Takes the call's try out of its node's window.
   void LeaveWindow(Call* call);
-  [[nodiscard]] PerFlow<CallQueue>& WaitingAt(const Node* node);
+  [[nodiscard]] Waiting& WaitingAt(const Node* node);
   /// Who goes next, of all flows; null: it has no room.
   [[nodiscard]] Call* NextWithRoom(Node* node);
   /// Sends what waits for the node, as far as there is room.
@@ -195,8 +206,8 @@ class Engine : private Sessions::Host {
   /// Who is thought to lead the meta group; null unknown.
   Node* meta_primary_ = nullptr;
   Searches searches_;
-  /// By Node::number: the calls that wait until the node's window has room.
-  std::vector<std::unique_ptr<PerFlow<CallQueue>>> waiting_;
+  /// By Node::number.
+  std::vector<std::unique_ptr<Waiting>> waiting_;
   /// How many calls have begun to wait there.
   std::uint64_t turns_ = 0;
   /// Whose waiting calls are being sent: they pass those behind them.

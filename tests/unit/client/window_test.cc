@@ -629,6 +629,26 @@ TEST_F(ShortDeadlines, OfOneShardHoldNoOtherShardBack) {
   EXPECT_LT(cluster_.arrivals.size(), 1000U) << "the slow shard is still limited";
 }
 
+// The run: what did not fit into the window waited in one queue with the calls under the limit.
+TEST_F(ShortDeadlines, OfOneShardHoldNoBurstOfAnotherBack) {
+  cluster_.SetPrimaries(1);
+  Await(Get(KeyIn(1)));
+  cluster_.service_time = [](std::uint32_t /*node*/, const proto::Request& request) {
+    return request.has_get() && request.shard() == 0 ? Duration(1s) : Duration(0);
+  };
+  for (int i = 0; i < 600; ++i) {
+    Get(KeyIn(0), {.timeout = 30ms});
+    loop_.RunFor(500us);
+  }
+  loop_.RunFor(60ms);
+  for (int i = 0; i < 20; ++i) Get(KeyIn(0));
+  std::vector<Handle<Result<Found>>> burst;
+  for (int i = 0; i < 3000; ++i) burst.push_back(Get(KeyIn(1)));
+  const MonotonicTime began = loop_.Now();
+  for (const auto& get : burst) ASSERT_EQ(Wait(get).status().code(), Code::kNotFound);
+  EXPECT_LT(loop_.Now() - began, 15ms);
+}
+
 TEST_F(ShortDeadlines, AreMetAgainAfterAStallOfTheirShardWhileOthersAreBusy) {
   cluster_.SetPrimaries(1);
   Await(Get(KeyIn(1)));
