@@ -18,4 +18,4 @@ ringfort_program(ringfort-sim
 ringfort_test(sim_cluster
   SOURCES cluster_test.cc
   LINKS ringfort_sim_cluster
-  PARTS 6 SCHEDULE FILLS TIMEOUT 300)
+  PARTS 6)
