@@ -33,6 +33,16 @@ constexpr Duration kRestMost = std::chrono::milliseconds(250);
 constexpr Duration kRestForAByte = std::chrono::nanoseconds(230);
 /// What a request takes beside its bytes.
 constexpr std::size_t kRequestBytes = 512;
+/// And each of its keys and operations, as protobuf's objects.
+constexpr std::size_t kKeyBytes = 128;
+constexpr std::size_t kOperationBytes = 320;
+/// Of so many requests that came together, the memory is kept for the next ones.
+constexpr std::size_t kKeptRequestsMax = 256;
+
+std::size_t BytesOfParts(const proto::Request& request) {
+  return kKeyBytes * static_cast<std::size_t>(request.get().keys_size()) +
+         kOperationBytes * static_cast<std::size_t>(request.write().operations_size());
+}
 
 /// Looks at the cluster and changes of it, which must work on a node that is full of clients.
 bool IsForOperators(const proto::Request& request) {
@@ -66,7 +76,8 @@ class ClientSession final : public Connection::Handler,
         allowance_(
             shared->allowances.Of(who_ == nullptr ? "at " + std::to_string(address_) : who_->name,
                                   connection_->loop()->Now())),
-        in_flight_memory_(&shared->client_memory) {
+        client_memory_(shared->client_memory),
+        in_flight_memory_(client_memory_.get()) {
     NoteToken();
   }
 
@@ -109,8 +120,9 @@ class ClientSession final : public Connection::Handler,
   [[nodiscard]] bool HasToken() const { return who_ != nullptr && !who_->issuer.empty(); }
   /// Tokens are minted elsewhere: where one is shown, the cluster first learns of it.
   void NoteToken() const;
-  /// None when the client has as much in flight as it may.
-  std::optional<std::uint64_t> Enter(const wire::Frame& frame, bool is_scan);
+  /// None when the client has as much in flight as it may, or a refusal has just closed it.
+  std::optional<std::uint64_t> Enter(const wire::Frame& frame, std::size_t parts_bytes,
+                                     bool is_scan);
   /// The number that the client gave the request. None: it is answered, or the client has left.
   std::optional<std::uint64_t> Leave(std::uint64_t request_id);
   void Refuse(std::uint64_t client_request_id, const Status& why);
@@ -147,12 +159,15 @@ class ClientSession final : public Connection::Handler,
   /// Of the loop's thread; kept for its memory.
   std::vector<IncomingRequest> batch_;
   wire::PointRequests points_;
+  /// Requests may outlive the listener.
+  const std::shared_ptr<ByteBudget> client_memory_;
 
   std::mutex mutex_;
   // With mutex_.
   SlotTable<InFlight> in_flight_;
   std::size_t in_flight_bytes_ = 0;
   BudgetShare in_flight_memory_;
+  bool is_closed_ = false;
 };
 
 void ClientSession::OnFrames(std::span<const wire::Frame> frames) {
@@ -208,6 +223,7 @@ void ClientSession::HandOver() {
   connection_->Cork();
   if (!batch_.empty()) shared_->hooks.requests->OnRequests(batch_);
   batch_.clear();
+  if (batch_.capacity() > kKeptRequestsMax) batch_.shrink_to_fit();
   if (!points_.empty()) shared_->hooks.requests->OnPoints({caller(), std::exchange(points_, {})});
   connection_->Flush();  // Most gets are answered by now.
 }
@@ -318,7 +334,7 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
                    "this client has as many scans under way as it may (wait until one has ended)");
     return Refuse(frame.request_id, limited.set_retry_after(kOverloadedWait));
   }
-  const std::optional<std::uint64_t> ticket = Enter(frame, is_scan);
+  const std::optional<std::uint64_t> ticket = Enter(frame, BytesOfParts(request), is_scan);
   if (!ticket) {
     if (is_scan) allowance_->EndScan();
     return OnPassedOver(frame.request_id);
@@ -330,7 +346,8 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
 bool ClientSession::TakePoint(const wire::Frame& frame) {
   std::optional<wire::PointRequest> point = wire::DecodePointRequest(frame.payload);
   if (!point) return false;
-  if (const std::optional<std::uint64_t> ticket = Enter(frame, /*is_scan=*/false)) {
+  if (const std::optional<std::uint64_t> ticket =
+          Enter(frame, /*parts_bytes=*/0, /*is_scan=*/false)) {
     SharedBytes value;
     if (point->has_large_value()) {
       value = connection_->Share(point->put->value);
@@ -358,12 +375,14 @@ void ClientSession::OnPassedOver(std::uint64_t request_id) {
   Refuse(request_id, overloaded.set_retry_after(kOverloadedWait));
 }
 
-std::optional<std::uint64_t> ClientSession::Enter(const wire::Frame& frame, bool is_scan) {
+std::optional<std::uint64_t> ClientSession::Enter(const wire::Frame& frame, std::size_t parts_bytes,
+                                                  bool is_scan) {
   const std::lock_guard lock(mutex_);
-  if (in_flight_.size() >= in_flight_max_ || in_flight_bytes_ >= in_flight_bytes_max_) {
+  if (is_closed_ || in_flight_.size() >= in_flight_max_ ||
+      in_flight_bytes_ >= in_flight_bytes_max_) {
     return std::nullopt;
   }
-  const std::size_t bytes = frame.payload.size() + kRequestBytes;
+  const std::size_t bytes = frame.payload.size() + kRequestBytes + parts_bytes;
   if (!in_flight_memory_.Cover(in_flight_bytes_ + bytes)) return std::nullopt;
   in_flight_bytes_ += bytes;
   place_->SetBusy();
@@ -386,6 +405,7 @@ std::optional<std::uint64_t> ClientSession::Leave(std::uint64_t request_id) {
     if (!request) return std::nullopt;
     in_flight_bytes_ -= request->bytes;
     in_flight_memory_.Cover(in_flight_bytes_);
+    if (is_closed_) return std::nullopt;
     if (in_flight_.size() == 0) place_->SetIdle(connection_->loop()->Now());
   }
   if (request->is_scan) allowance_->EndScan();
@@ -440,12 +460,12 @@ void ClientSession::SendLittle(std::uint64_t client_request_id, const proto::Res
 void ClientSession::OnClosed(const CloseReason& reason) {
   requester_->Leave();
   {
-    // Answers that are due may come when the budget is no more: they find nothing.
+    // Requests count until they are answered or gone: else who left could come again for more.
     const std::lock_guard lock(mutex_);
-    in_flight_memory_.Leave();
-    for (const InFlight& request : in_flight_.TakeAll()) {
+    is_closed_ = true;
+    in_flight_.ForEach([this](const InFlight& request) {
       if (request.is_scan) allowance_->EndScan();
-    }
+    });
   }
   shared_->places.Leave(place_);
   shared_->counters.client_connections.fetch_sub(1, std::memory_order_relaxed);

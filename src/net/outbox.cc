@@ -61,15 +61,30 @@ Sent Outbox::AppendReserved(wire::FrameType type, std::uint64_t request_id,
                             const google::protobuf::MessageLite& message) {
   const std::size_t bytes = message.ByteSizeLong() + wire::kFrameHeaderBytes;
   if (bytes > kReserveFrameBytes) return Sent::kTooLarge;
-  const std::size_t others = std::min(bytes_max_ + limits::kFrameMax, memory_.covered());
-  if (waiting_bytes() + bytes > others + kReserveBytes) return Sent::kFull;
+  const std::size_t waiting = waiting_bytes() + bytes;
+  const std::size_t reserved = ReservedOf(waiting);
+  if (reserved > kReserveBytes) return Sent::kFull;
+  // A few who do not read can use the reserve up. That alone must not close the others.
+  if (!reserved_.Cover(reserved) && (waiting > bytes_max_ || !memory_.Cover(waiting))) {
+    return Sent::kFull;
+  }
   return AppendFrame(type, request_id, message);
+}
+
+std::size_t Outbox::ReservedOf(std::size_t waiting) const {
+  return waiting - std::min({waiting, bytes_max_ + limits::kFrameMax, memory_.covered()});
 }
 
 void Outbox::MarkWritten() {
   written_bytes_ = taken_bytes_;
   pooled_.Cover(waiting_bytes());
   memory_.Cover(waiting_bytes());
+  reserved_.Cover(ReservedOf(waiting_bytes()));
+}
+
+void Outbox::LeaveBudget() {
+  memory_.Leave();
+  reserved_.Leave();
 }
 
 void Outbox::Release() {

@@ -40,6 +40,9 @@ struct OutboxBound {
   /// waits in it than is free in the pool, or less than kAlwaysBytes (Choudhury and Hahne, "Dynamic
   /// queue length thresholds for shared-memory packet switches", 1998). Outlives their Release().
   ByteBudget* pool = nullptr;
+  /// What Outbox::AppendReserved takes beyond the budget of memory, of all outboxes together; may
+  /// be null. Outlives their Release().
+  ByteBudget* reserve = nullptr;
 
   static constexpr std::size_t kAlwaysBytes = std::size_t{256} << 10;
 };
@@ -50,12 +53,15 @@ class Outbox {
  public:
   /// `memory` may be null: what waits takes of it.
   Outbox(OutboxBound bound, ByteBudget* memory)
-      : bytes_max_(bound.bytes_max), pooled_(bound.pool), memory_(memory) {}
+      : bytes_max_(bound.bytes_max),
+        pooled_(bound.pool),
+        memory_(memory),
+        reserved_(bound.reserve) {}
 
   Sent Append(wire::FrameType type, std::uint64_t request_id,
               const google::protobuf::MessageLite& message);
   /// A frame of at most kReserveFrameBytes that must find room where others do not: the reserve
-  /// holds some thousands of them.
+  /// holds some thousands of them, unless other outboxes have used it up.
   Sent AppendReserved(wire::FrameType type, std::uint64_t request_id,
                       const google::protobuf::MessageLite& message);
   Sent Append(wire::FrameType type, std::uint64_t request_id, ByteRope payload);
@@ -73,7 +79,7 @@ class Outbox {
   /// Nothing more will be written: frees what waits. It still counts as not taken.
   void Release();
   /// What waits takes of nobody's budget from now on.
-  void LeaveBudget() { memory_.Leave(); }
+  void LeaveBudget();
 
   static constexpr std::size_t kReserveFrameBytes = std::size_t{1} << 10;
 
@@ -89,6 +95,8 @@ class Outbox {
  private:
   /// Whether a frame of so many bytes finds no room.
   [[nodiscard]] bool IsFull(std::size_t bytes);
+  /// What is in the reserve when so many bytes wait.
+  [[nodiscard]] std::size_t ReservedOf(std::size_t waiting) const;
   template <typename Message>
   Sent AppendPoint(wire::FrameType type, std::uint64_t request_id, const Message& message);
   Sent AppendFrame(wire::FrameType type, std::uint64_t request_id,
@@ -100,6 +108,7 @@ class Outbox {
   std::size_t bytes_max_;
   BudgetShare pooled_;
   BudgetShare memory_;
+  BudgetShare reserved_;
   std::vector<Chunk> waiting_;
   /// Whether the last of waiting_ takes small frames.
   bool open_ = false;

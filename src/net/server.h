@@ -2,6 +2,7 @@
 // what they send.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -139,7 +140,7 @@ struct ListenerOptions {
   /// Per client, of answers that it has not read. What is more than that is answered kOverloaded.
   std::size_t outbox_bytes_max = std::size_t{64} << 20;
   /// Of all clients together: requests that arrive or are not answered yet, and answers that were
-  /// not read.
+  /// not read. Small answers for which that has no room take an eighth more, at least 16 MiB.
   std::uint64_t client_bytes_max = std::uint64_t{1} << 30;
   /// Of each client: who he has proved to be, else where he is. Not of operators.
   RateLimits rate_limits = {};
@@ -170,10 +171,13 @@ struct ListenerHooks {
 
 /// Everything that a listener's connections need of it.
 struct ListenerShared {
+  static constexpr std::uint64_t kReserveBytesMin = std::uint64_t{16} << 20;
+
   ListenerShared(const ListenerOptions& options, ListenerHooks hooks)
       : options(options),
         hooks(std::move(hooks)),
-        client_memory(options.client_bytes_max),
+        client_memory(std::make_shared<ByteBudget>(options.client_bytes_max)),
+        reserve_memory(std::max(options.client_bytes_max / 8, kReserveBytesMin)),
         places(options.places),
         allowances(options.rate_limits) {}
 
@@ -184,7 +188,9 @@ struct ListenerShared {
 
   const ListenerOptions options;
   const ListenerHooks hooks;
-  ByteBudget client_memory;
+  const std::shared_ptr<ByteBudget> client_memory;
+  /// As OutboxBound::reserve.
+  ByteBudget reserve_memory;
   Places places;
   Allowances allowances;
   /// One for each loop.
@@ -221,7 +227,7 @@ class Listener {
   [[nodiscard]] std::uint16_t port() const { return port_; }
   [[nodiscard]] const ListenerCounters& counters() const { return shared_.counters; }
   /// What all clients together take of ListenerOptions::client_bytes_max.
-  [[nodiscard]] std::uint64_t client_bytes() const { return shared_.client_memory.used(); }
+  [[nodiscard]] std::uint64_t client_bytes() const { return shared_.client_memory->used(); }
 
  private:
   struct Port {

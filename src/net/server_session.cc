@@ -297,8 +297,9 @@ void Unidentified::OnClosed(const CloseReason& reason) {
 void BeginSession(ListenerShared* shared, EventLoop* loop, Tcp::socket socket) {
   Connection::Options options;
   options.outbox.bytes_max = shared->options.outbox_bytes_max;
+  options.outbox.reserve = &shared->reserve_memory;
   options.traffic = &shared->counters.traffic;
-  options.memory = &shared->client_memory;
+  options.memory = shared->client_memory.get();
   options.stuck_max = shared->options.stuck_max;
   const std::shared_ptr<tls::Keyring>& keyring = shared->hooks.trust.keyring;
   if (keyring != nullptr) options.credentials = keyring->current();

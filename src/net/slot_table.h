@@ -1,6 +1,7 @@
 // Numbers for things in flight: each is given a ticket, and the ticket finds it again.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -9,16 +10,18 @@
 
 namespace ringfort::net {
 
-/// Slots are used again, so a table in its stride allocates nothing. A ticket is never 0 and is not
-/// used twice until its slot has been used 2^32 times: an answer that comes twice, or too late,
-/// finds nothing. Not thread-safe.
+/// Slots are used again, so a table in its stride allocates nothing. One that has had more than
+/// kKeptSlotsMax frees them when Take empties it. A ticket is never 0 and is not used twice within
+/// 2^32 of them: an answer that comes twice, or too late, finds nothing. Not thread-safe.
 template <typename T>
 class SlotTable {
  public:
+  static constexpr std::size_t kKeptSlotsMax = 2048;
+
   std::uint64_t Insert(T value) {
     if (free_.empty()) {
       free_.push_back(static_cast<std::uint32_t>(slots_.size()));
-      slots_.emplace_back();
+      slots_.emplace_back().generation = first_generation_;
     }
     const std::uint32_t index = free_.back();
     free_.pop_back();
@@ -39,6 +42,7 @@ class SlotTable {
     if (found == nullptr) return std::nullopt;
     std::optional<T> value(std::move(*found));
     Release(static_cast<std::uint32_t>(ticket));
+    if (size_ == 0 && slots_.size() > kKeptSlotsMax) Shrink();
     return value;
   }
 
@@ -80,10 +84,18 @@ class SlotTable {
     free_.push_back(index);
     --size_;
   }
+  void Shrink() {
+    const auto uses = [this](const Slot& slot) { return slot.generation - first_generation_; };
+    first_generation_ = std::ranges::max_element(slots_, {}, uses)->generation;
+    slots_ = std::vector<Slot>();
+    free_ = std::vector<std::uint32_t>();
+  }
 
   std::vector<Slot> slots_;
   std::vector<std::uint32_t> free_;
   std::size_t size_ = 0;
+  /// Of a new slot: beyond those of all tickets of slots that were freed.
+  std::uint32_t first_generation_ = 1;
 };
 
 }  // namespace ringfort::net

@@ -33,7 +33,7 @@ std::optional<Request> ReadQueue::TakeApplied(LogIndex applied) {
 std::vector<Request> ReadQueue::TakeExpired(MonotonicTime now) {
   std::vector<Request> taken;
   const auto take = [&](Request& read) {
-    if (now < read.deadline) return false;
+    if (!read.IsOver(now)) return false;
     taken.push_back(std::move(read));
     return true;
   };

@@ -40,15 +40,8 @@ class HttpPages : public testing::Test {
     cluster_.Start(node, {"--http_listen=127.0.0.1:" + std::to_string(ports_[node])});
   }
   bool IsReady(std::uint32_t node) { return Get(node, "/readyz").starts_with("HTTP/1.1 200 "); }
-  /// Empty where nobody listens yet.
   std::string Get(std::uint32_t node, const std::string& target) {
-    try {
-      net::RawSocket socket(ports_[node]);
-      socket.Write("GET " + target + " HTTP/1.1\r\nConnection: close\r\n\r\n");
-      return socket.ReadToEnd();
-    } catch (const boost::system::system_error& /*refused*/) {
-      return {};
-    }
+    return net::HttpGet(ports_[node], target);
   }
 
   LocalCluster cluster_{3, 8};

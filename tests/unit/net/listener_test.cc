@@ -516,6 +516,66 @@ TEST_F(ListenerTest, RequestsInFlightAreBoundedInNumberAndBytes) {
   EXPECT_EQ(response.error().code(), static_cast<std::uint32_t>(Code::kOverloaded));
 }
 
+// The run: a key has 5 bytes on the wire, and about 90 as an object. One connection held 1 GB.
+TEST_F(ListenerTest, ARequestCountsForWhatItTakesAsObjects) {
+  Open();
+  proto::Request get;
+  proto::Request write;
+  for (std::size_t i = 0; i < limits::kGetKeysMax; ++i) {
+    get.mutable_get()->add_keys()->set_shard_key("k");
+    proto::Operation* put = write.mutable_write()->add_operations();
+    put->mutable_key()->set_shard_key("k");
+    put->set_value("v");
+  }
+  const auto client = Client();
+  std::vector<IncomingRequest> held;
+  for (const proto::Request& request : {get, write}) {
+    const std::size_t heap_before = HeapBytes();
+    const std::uint64_t counted_before = listener_->client_bytes();
+    for (std::uint64_t id = 1; id <= 20; ++id) {
+      client->WriteFrame(FrameType::kRequest, id, request);
+      held.push_back(*requests_.held.Next());
+    }
+    EXPECT_GT(heap_before + (listener_->client_bytes() - counted_before) + 100'000, HeapBytes());
+  }
+}
+
+// The run: reads are held up. A client fills the budget with them, leaves, and comes again.
+TEST_F(ListenerTest, RequestsOfAClientThatHasLeftCountUntilTheyAreGone) {
+  Open();
+  constexpr std::size_t kBytes = 1'000'000;
+  proto::Request large;
+  large.mutable_scan()->set_shard_key(std::string(kBytes, 'k'));
+  const auto client = Client();
+  client->WriteFrame(FrameType::kRequest, 1, large);
+  client->WriteFrame(FrameType::kRequest, 2, large);
+  const IncomingRequest answered = *requests_.held.Next();
+  std::optional<IncomingRequest> dropped = requests_.held.Next();
+  client->Close();
+  ASSERT_TRUE(Reaches(listener_->counters().client_connections, 0));
+  EXPECT_GT(listener_->client_bytes(), 3 * kBytes / 2);
+  answered.responder->Send(answered.request_id, proto::Response());
+  EXPECT_TRUE(Eventually([&] { return listener_->client_bytes() < 3 * kBytes / 2; }));
+  // It may outlive the listener.
+  listener_.reset();
+  dropped.reset();
+}
+
+TEST_F(ListenerTest, AnIdleConnectionKeepsLittleOfItsLargestBurst) {
+  constexpr std::uint32_t kBurst = 16'000;
+  Open();
+  const auto client = Client();
+  const std::size_t before = HeapBytes();
+  Ask(client.get(), kBurst);
+  {
+    std::vector<IncomingRequest> held;
+    while (held.size() < kBurst) held.push_back(*requests_.held.Next());
+    for (const IncomingRequest& one : held) one.responder->Send(one.request_id, proto::Response());
+  }
+  for (std::uint32_t id = 1; id <= kBurst; ++id) AnswerTo(id, client.get());
+  EXPECT_TRUE(Eventually([&] { return HeapBytes() < before + 300'000; })) << HeapBytes() - before;
+}
+
 TEST_F(ListenerTest, AClientThatDoesNotReadIsClosed) {
   ListenerOptions options;
   options.outbox_bytes_max = 100'000;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
@@ -25,6 +26,12 @@ namespace ringfort::net {
 
 /// A test that waits longer than this has failed.
 inline constexpr std::chrono::seconds kPatience{20};
+
+/// What the process has allocated. Always 0 under sanitizers, which have a heap of their own.
+inline std::size_t HeapBytes() {
+  const struct mallinfo2 heap = ::mallinfo2();
+  return heap.uordblks + heap.hblkhd;
+}
 
 /// Values in the order in which some thread brought them.
 template <typename T>
@@ -184,6 +191,17 @@ class RawSocket {
 
 inline LocalIdentity NodeOne() {
   return {"local", ClusterId{1, 1}, {NodeId(1), Incarnation{7, 7}, BootNumber(1)}, true};
+}
+
+/// The whole answer. Empty where nobody listens yet.
+inline std::string HttpGet(std::uint16_t port, const std::string& target) {
+  try {
+    RawSocket socket(port);
+    socket.Write("GET " + target + " HTTP/1.1\r\nConnection: close\r\n\r\n");
+    return socket.ReadToEnd();
+  } catch (const boost::system::system_error& /*refused*/) {
+    return {};
+  }
 }
 
 }  // namespace ringfort::net

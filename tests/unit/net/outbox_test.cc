@@ -86,6 +86,39 @@ TEST(OutboxTest, TheReserveIsAReserveAlsoWhereTheNodesBudgetIsUsedUp) {
   EXPECT_LT(queued, 6'000U);
 }
 
+// The run: each of 500 connections sends rubbish, and does not read its 4 MiB of refusals.
+TEST(OutboxTest, AllShareOneReserveAndEachHasRoomForAFewFrames) {
+  ByteBudget budget(1);
+  ByteBudget reserve(std::uint64_t{8} << 20);
+  proto::Hello small;
+  small.set_cluster_name(std::string(900, 'x'));
+  std::deque<Outbox> outboxes;
+  std::size_t all = 0;
+  for (int i = 0; i < 20; ++i) {
+    Outbox& outbox = outboxes.emplace_back(OutboxBound{.reserve = &reserve}, &budget);
+    while (outbox.AppendReserved(FrameType::kHello, 0, small) == Sent::kQueued) {
+    }
+    EXPECT_GT(outbox.waiting_bytes(), BudgetShare::kFreeBytes) << i;
+    all += outbox.waiting_bytes();
+  }
+  EXPECT_LE(all, reserve.bytes_max() + 2 * BudgetShare::kFreeBytes * outboxes.size());
+  outboxes[0].Release();
+  std::vector<Chunk> chunks;
+  outboxes[1].Take(&chunks);
+  outboxes[1].MarkWritten();
+  EXPECT_EQ(reserve.used(), 0U);
+}
+
+TEST(OutboxTest, WithoutTheReserveSmallFramesTakeOfTheBudget) {
+  ByteBudget budget(std::uint64_t{1} << 20);
+  ByteBudget reserve(0);
+  Outbox outbox({.reserve = &reserve}, &budget);
+  while (outbox.AppendReserved(FrameType::kHello, 0, proto::Hello()) == Sent::kQueued) {
+  }
+  EXPECT_GT(outbox.waiting_bytes(), budget.bytes_max());
+  EXPECT_LE(outbox.waiting_bytes(), budget.bytes_max() + 2 * BudgetShare::kFreeBytes);
+}
+
 TEST(OutboxTest, ThoseOfAPoolHaveOneBoundAndStarveNobody) {
   constexpr std::size_t kMax = std::size_t{4} << 20;
   const std::string payload(8'000, 'x');

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <set>
+#include <vector>
 
 #include "base/random.h"
 
@@ -39,6 +40,20 @@ TEST(SlotTableTest, DoesWhatAMapDoes) {
   EXPECT_EQ(table.TakeAll().size(), twin.size());
   EXPECT_EQ(table.size(), 0U);
   for (std::uint64_t ticket : ever) EXPECT_EQ(table.Find(ticket), nullptr);
+}
+
+TEST(SlotTableTest, TicketsStayUniqueWhereItFreesItsSlots) {
+  SlotTable<int> table;
+  std::set<std::uint64_t> ever;
+  for (int round = 0; round < 3; ++round) {
+    std::vector<std::uint64_t> tickets;
+    while (tickets.size() <= SlotTable<int>::kKeptSlotsMax) tickets.push_back(table.Insert(0));
+    for (const std::uint64_t ticket : tickets) ASSERT_TRUE(ever.insert(ticket).second);
+    ASSERT_TRUE(table.Take(tickets.back()));  // That slot is used more often than the others.
+    tickets.back() = table.Insert(0);
+    ASSERT_TRUE(ever.insert(tickets.back()).second);
+    for (const std::uint64_t ticket : tickets) ASSERT_TRUE(table.Take(ticket));
+  }
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 #include "net/trust.h"
 
 #include <gmock/gmock.h>
-#include <malloc.h>
 #include <openssl/pem.h>
 
 #include <deque>
@@ -545,9 +544,7 @@ TEST_F(TrustTest, WhileAClusterIsSwitchedOverBothAreTaken) {
 }
 
 // The run: a thousand clients each read 8 MiB, and fall silent. No budget counts what was written.
-// (Sanitizers have a heap of their own, which this does not see.)
 TEST_F(TrustTest, AnIdleConnectionDoesNotKeepItsLastWrite) {
-  const auto heap_bytes = [] { return ::mallinfo2().uordblks + ::mallinfo2().hblkhd; };
   OpenWithTls();
   Connection::Options options;
   options.credentials = *tls::Credentials::Load(Make(auth::Role::kOperator, "ada"));
@@ -557,10 +554,10 @@ TEST_F(TrustTest, AnIdleConnectionDoesNotKeepItsLastWrite) {
   ASSERT_TRUE(client->answer.Next().value().ok());
   proto::Request put;
   put.mutable_write()->add_operations()->set_value(std::string(limits::kValueMax, 'v'));
-  const std::size_t before = heap_bytes();
+  const std::size_t before = HeapBytes();
   ASSERT_EQ(connection->Send(FrameType::kRequest, 1, put), Sent::kQueued);
   ASSERT_TRUE(within_.requests.Next().has_value());
-  EXPECT_LT(RunOn(&loop_, heap_bytes), before + limits::kValueMax / 2);
+  EXPECT_LT(RunOn(&loop_, HeapBytes), before + limits::kValueMax / 2);
 }
 
 }  // namespace

@@ -575,6 +575,17 @@ TEST_F(Primary, ReadsHaveDeadlinesWhereverTheyWait) {
   EXPECT_EQ(unconfirmed->calls + unapplied->calls, 2);
 }
 
+// It counts against the memory of all clients until it is answered.
+TEST_F(Primary, AReadWaitsNoLongerThanItsClient) {
+  const auto requester = std::make_shared<SomeRequester>();
+  const auto read = world_.Ask(GetRequest("a"), std::chrono::hours(1), false, requester);
+  world_.RunReadyPasses();
+  ASSERT_EQ(read->calls, 0);
+  requester->left = true;
+  PassHearing(milliseconds(200));
+  EXPECT_EQ(read->code(), Code::kDeadlineExceeded);
+}
+
 // Linearizable reads.
 
 // [lease.read-applied]
