@@ -26,9 +26,10 @@ std::optional<std::uint64_t> BetterBaseBytes(LevelSizes sizes) {
   return std::nullopt;
 }
 
-rocksdb::Status SetBaseBytes(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
+rocksdb::Status SetBaseBytes(rocksdb::DB* db, WriteGate* gate, rocksdb::ColumnFamilyHandle* family,
                              std::uint64_t bytes) {
   if (db->GetOptions(family).max_bytes_for_level_base == bytes) return rocksdb::Status::OK();
+  const WriteGate::Closed closed(gate);
   return db->SetOptions(family, {{"max_bytes_for_level_base", std::to_string(bytes)}});
 }
 

@@ -11,6 +11,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
+#include "rocks/write_gate.h"
 #include "storage/shard_store.h"
 
 namespace ringfort::rocks {
@@ -31,7 +32,7 @@ struct LevelSizes {
 [[nodiscard]] std::optional<std::uint64_t> BetterBaseBytes(LevelSizes sizes);
 
 /// Takes a sync of the manifest, unless that is the limit already. It lasts until the store closes.
-rocksdb::Status SetBaseBytes(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
+rocksdb::Status SetBaseBytes(rocksdb::DB* db, WriteGate* gate, rocksdb::ColumnFamilyHandle* family,
                              std::uint64_t bytes);
 
 /// Measures the flushes of each replica. Thread-safe.

@@ -8,12 +8,16 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
+#include <utility>
+
+#include "base/thread_start.h"
 
 namespace ringfort::rocks {
 namespace {
 
 constexpr std::size_t kFileBytesMax = std::size_t{16} << 20;
 constexpr std::size_t kLineBytesMax = 4096;
+constexpr std::size_t kWaitingBytesMax = std::size_t{1} << 20;
 
 /// In UTC, to the microsecond.
 std::size_t PrintTime(char* to, std::size_t size) {
@@ -31,9 +35,19 @@ std::size_t PrintTime(char* to, std::size_t size) {
 
 InfoLog::InfoLog(const std::string& dir) : path_(dir + "/LOG") {
   Begin();
+  writer_ = std::thread([this] {
+    StartThread("rocks-log");
+    WriteUntilStopped();
+  });
 }
 
 InfoLog::~InfoLog() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  changed_.notify_one();
+  writer_.join();
   if (file_ >= 0) ::close(file_);
 }
 
@@ -53,9 +67,22 @@ void InfoLog::Logv(const char* format, std::va_list arguments) {
   if (line[size - 1] != '\n') line[size++] = '\n';
 
   const std::lock_guard lock(mutex_);
-  if (bytes_ > kFileBytesMax) Begin();
-  const ssize_t written = file_ < 0 ? 0 : ::write(file_, line.data(), size);
-  if (written > 0) bytes_ += static_cast<std::size_t>(written);
+  if (waiting_.size() >= kWaitingBytesMax) return;
+  waiting_.append(line.data(), size);
+  changed_.notify_one();
+}
+
+void InfoLog::WriteUntilStopped() {
+  while (true) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
+    const std::string lines = std::exchange(waiting_, {});
+    lock.unlock();
+    if (lines.empty()) return;
+    if (bytes_ > kFileBytesMax) Begin();
+    const ssize_t written = file_ < 0 ? 0 : ::write(file_, lines.data(), lines.size());
+    if (written > 0) bytes_ += static_cast<std::size_t>(written);
+  }
 }
 
 }  // namespace ringfort::rocks

@@ -99,8 +99,9 @@ bool Reclaimer::Flush(std::uint64_t unflushed_bytes, const Count& count) {
   }
   if (!HasRoomFor(bytes)) return false;
   // With a small base level RocksDB would merge sooner, and further down, than was counted here.
-  was_hindered_ = !SetBaseBytes(place_.db, place_.shard->family(), kBaseLevelBytesMax).ok() ||
-                  !place_.shard->FlushUntil(std::chrono::steady_clock::now() + kFlushMax).ok();
+  was_hindered_ =
+      !SetBaseBytes(place_.db, place_.gate, place_.shard->family(), kBaseLevelBytesMax).ok() ||
+      !place_.shard->FlushUntil(std::chrono::steady_clock::now() + kFlushMax).ok();
   return !was_hindered_;
 }
 

@@ -27,6 +27,7 @@ class Reclaimer {
     rocksdb::DB* db;
     RocksShard* shard;
     const Budgets* budgets;
+    WriteGate* gate;
     DamageMarks* marks;
     /// How many bytes a flush or a merge may write now. What finds no room waits for it, and keeps
     /// what it has written.

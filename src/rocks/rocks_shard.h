@@ -24,6 +24,7 @@
 #include "rocks/recent_writes.h"
 #include "rocks/replay_watch.h"
 #include "rocks/row_cache.h"
+#include "rocks/waiting_scans.h"
 #include "rocks/write_gate.h"
 #include "storage/shard_store.h"
 
@@ -36,6 +37,7 @@ struct ShardPlace {
   FlushPolicy* flushes;
   const PatientWrites* writes;
   WriteGate* gate;
+  WaitingScans* scans;
   Drainer* drainer;
   ReplayWatch* replay;
   std::shared_ptr<rocksdb::Cache> cache;
@@ -139,6 +141,9 @@ class RocksShard final : public storage::ShardData,
   /// Asks RocksDB. Incomplete: `depth` is not enough.
   rocksdb::Status Lookup(std::string_view key, storage::ReadDepth depth,
                          rocksdb::PinnableSlice* value) const;
+  /// Holds state_mutex_ at a moment when RocksDB has all writes. kUnavailable when it would have to
+  /// wait and may not.
+  [[nodiscard]] Result<std::unique_lock<std::mutex>> TakeView(bool may_wait) const;
   /// Of what RocksDB has, with state_mutex_. Lets go of `until_viewed`, if that holds a lock,
   /// before it reads.
   [[nodiscard]] Result<storage::RangePage> ReadPage(

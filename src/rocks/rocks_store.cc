@@ -24,6 +24,19 @@ rocksdb::Status RocksStore::ChangeFamilies(const std::function<rocksdb::Status()
   return change();
 }
 
+void RocksStore::Register(Name name, rocksdb::ColumnFamilyHandle* handle) {
+  families_[name].handle = handle;
+  budgets_.filters->Add(db_.get(), handle);
+  const std::lock_guard lock(handles_mutex_);
+  handles_[name] = handle;
+}
+
+void RocksStore::Unregister(Name name, rocksdb::ColumnFamilyHandle* handle) {
+  budgets_.filters->Remove(handle);
+  const std::lock_guard lock(handles_mutex_);
+  handles_.erase(name);
+}
+
 Status RocksStore::Create(const std::vector<Name>& names) {
   budgets_.writes->WaitForRoom();
   const std::lock_guard lock(mutex_);
@@ -41,8 +54,7 @@ Status RocksStore::Create(const std::vector<Name>& names) {
       ChangeFamilies([&] { return db_->CreateColumnFamilies(descriptors, &handles); });
   for (std::size_t i = 0; i < missing.size(); ++i) {
     if (i < handles.size()) {
-      families_[missing[i]].handle = handles[i];
-      budgets_.filters->Add(db_.get(), handles[i]);
+      Register(missing[i], handles[i]);
     } else {
       families_.erase(missing[i]);
     }
@@ -75,6 +87,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .flushes = budgets_.flushes.get(),
                           .writes = budgets_.writes.get(),
                           .gate = &gate_,
+                          .scans = &waiting_scans_,
                           .drainer = &drainer_,
                           .replay = replay_.get(),
                           .cache = budgets_.cache,
@@ -93,6 +106,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
         Reclaimer::Place{.db = db_.get(),
                          .shard = family.shard.get(),
                          .budgets = &budgets_,
+                         .gate = &gate_,
                          .marks = marks_.get(),
                          .room_bytes = room_bytes,
                          .is_over = [this] { return closing_ || reclaim_unwanted_; }});
@@ -153,8 +167,7 @@ bool RocksStore::FitBaseLevel(const RocksShard& shard, std::uint64_t flush_bytes
                        .flush_bytes = flush_bytes,
                        .data_bytes = shard.size_bytes()});
   if (!better) return false;
-  const rocksdb::Status changed =
-      ChangeFamilies([&] { return SetBaseBytes(db_.get(), shard.family(), *better); });
+  const rocksdb::Status changed = SetBaseBytes(db_.get(), &gate_, shard.family(), *better);
   if (!changed.ok()) errors_->Record(FinalStatus(changed, "alter " + shard.family()->GetName()));
   return changed.ok();
 }
@@ -187,7 +200,7 @@ Status RocksStore::Drop(Name name) {
   RF_CHECK(found->second.open.expired()) << FamilyName(name) << " is still open";
   found->second.reclaimer.reset();
   found->second.shard.reset();  // Nothing is flushed any more.
-  budgets_.filters->Remove(found->second.handle);
+  Unregister(name, found->second.handle);
   const rocksdb::Status dropped =
       ChangeFamilies([&] { return db_->DropColumnFamily(found->second.handle); });
   if (!dropped.ok()) {
@@ -217,11 +230,13 @@ Status RocksStore::MarkDamaged(Name name, const Status& damage) {
   if (const std::shared_ptr<RocksShard> open = found->second.open.lock()) {
     lock.unlock();
     open->AwaitFlushesWhileThereIsRoom();
+    budgets_.writes->WaitForRoom();
     lock.lock();
   }
   // The files are to stay as they are: a compaction would meet the damage, and stop the node.
-  const rocksdb::Status kept =
-      db_->SetOptions(found->second.handle, {{"disable_auto_compactions", "true"}});
+  const rocksdb::Status kept = ChangeFamilies([&] {
+    return db_->SetOptions(found->second.handle, {{"disable_auto_compactions", "true"}});
+  });
   if (is_marked && kept.ok()) return {};
   return {Code::kIoError, "cannot mark " + FamilyName(name) + " as damaged in " + options_.dir +
                               " (check the disk)"};

@@ -28,6 +28,7 @@
 #include "rocks/rocks_shard.h"
 #include "rocks/snapshot_files.h"
 #include "rocks/temporary_dirs.h"
+#include "rocks/waiting_scans.h"
 #include "rocks/work_meter.h"
 #include "rocks/write_gate.h"
 #include "storage/shard_store.h"
@@ -147,6 +148,9 @@ class RocksStore : public storage::ShardStore {
   /// The caller has waited for room before it took any lock: inside, all who write or list would
   /// wait with it.
   rocksdb::Status ChangeFamilies(const std::function<rocksdb::Status()>& change);
+  /// From when a column family is there, until before its handle is destroyed. With mutex_.
+  void Register(Name name, rocksdb::ColumnFamilyHandle* handle);
+  void Unregister(Name name, rocksdb::ColumnFamilyHandle* handle);
   /// Calls `work` without the lock, and keeps the map from being dropped meanwhile. Not for one
   /// that is gone, damaged, or was never opened. One caller.
   void Maintain(Name name, const std::function<void(const Family&)>& work);
@@ -165,6 +169,7 @@ class RocksStore : public storage::ShardStore {
   TemporaryDirs temporary_;
   ImportRoom import_room_;
   WriteGate gate_;
+  WaitingScans waiting_scans_;
   Drainer drainer_;
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb::ColumnFamilyHandle* default_family_ = nullptr;
@@ -182,6 +187,10 @@ class RocksStore : public storage::ShardStore {
   std::condition_variable maintenance_over_;
   /// That map is to be dropped, or was found damaged.
   std::atomic<bool> reclaim_unwanted_{false};
+
+  /// For the figures, which must not wait for the disk as mutex_ does. Locked after that.
+  mutable std::mutex handles_mutex_;
+  std::map<Name, rocksdb::ColumnFamilyHandle*> handles_;  // Guarded by handles_mutex_.
 };
 
 }  // namespace ringfort::rocks

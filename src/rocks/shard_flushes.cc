@@ -200,13 +200,13 @@ Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
 
 Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush() {
   while (true) {
+    // Before the flush: each adds a table, and enough of them stop the writes of all shards.
+    while (FlushWouldWaitForCompaction() && place_.errors->health().ok()) {
+      std::this_thread::sleep_for(kCompactionLookPause);
+    }
     if (Status flushed = Flush(); !flushed.ok()) return flushed;  // Most of it, without the lock.
     std::unique_lock lock(applying_);
-    if (FlushWouldWaitForCompaction()) {
-      lock.unlock();
-      std::this_thread::sleep_for(kCompactionLookPause);
-      continue;
-    }
+    if (FlushWouldWaitForCompaction()) continue;
     // The rest is not left to RocksDB, which would keep the lock for as long as the disk is full.
     const Status begun = BeginFlush(/*may_wait=*/true);
     if (begun.code() == Code::kOverloaded) continue;

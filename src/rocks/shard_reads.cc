@@ -171,18 +171,27 @@ Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeV
 
 Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) const {
   const bool may_wait = depth == ReadDepth::kDisk;
-  // Not behind applying_ where nothing is to be written: an export holds that while it flushes.
-  if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && RecentRows() == 0) {
-    return ReadPage(query, depth, std::move(view));
+  Result<std::unique_lock<std::mutex>> view = TakeView(/*may_wait=*/false);
+  if (!view.ok() && may_wait) {
+    const WaitingScans::Place place = query.is_over ? place_.scans->Enter(this) : nullptr;
+    if (query.is_over && !place) {
+      Status refused(Code::kOverloaded, "other scans wait for writes already (try again soon)");
+      return refused.set_retry_after(WaitingScans::kStallMin);
+    }
+    view = TakeView(may_wait);
   }
-  std::unique_lock draining = Lock(&applying_, may_wait);
+  if (!view.ok()) return view.status();
+  return ReadPage(query, depth, *std::move(view));
+}
+
+Result<std::unique_lock<std::mutex>> RocksShard::TakeView(bool may_wait) const {
+  // Not behind applying_ where nothing is to be written: an export holds that while it flushes.
+  if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && RecentRows() == 0) return view;
+  const std::unique_lock draining = Lock(&applying_, may_wait);
   if (draining && (may_wait || RecentRows() <= kDrainOnLoopMax)) {
     const Status drained = Drain(may_wait);
     if (!drained.ok() && may_wait) return drained;
-    if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && drained.ok()) {
-      draining.unlock();
-      return ReadPage(query, depth, std::move(view));
-    }
+    if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && drained.ok()) return view;
   }
   return Status(Code::kUnavailable,
                 "writes have to be finished or sorted first (read in the pool)");

@@ -21,10 +21,10 @@ std::string RocksStore::Describe(std::optional<ShardId> shard) const {
     db_->GetProperty(default_family_, Properties::kDBStats, &text);
     return text;
   }
-  const std::lock_guard lock(mutex_);  // Nothing is dropped meanwhile.
-  for (const auto& [name, family] : families_) {
+  const std::lock_guard lock(handles_mutex_);  // Nothing is dropped meanwhile.
+  for (const auto& [name, handle] : handles_) {
     std::string part;
-    if (name.shard != *shard || !db_->GetProperty(family.handle, Properties::kCFStats, &part)) {
+    if (name.shard != *shard || !db_->GetProperty(handle, Properties::kCFStats, &part)) {
       continue;
     }
     text += FamilyName(name) + "\n" + part + "\n";
@@ -71,10 +71,10 @@ bool RocksStore::IsWriteStopped() const {
 
 std::vector<std::uint64_t> RocksStore::FilesByLevel() const {
   std::vector<std::uint64_t> files;
-  const std::lock_guard lock(mutex_);  // Nothing is dropped meanwhile.
-  for (const auto& [name, family] : families_) {
+  const std::lock_guard lock(handles_mutex_);  // Nothing is dropped meanwhile.
+  for (const auto& [name, handle] : handles_) {
     std::string table;  // Two lines of headings, then one for each level: "  1       23      456".
-    db_->GetProperty(family.handle, rocksdb::DB::Properties::kLevelStats, &table);
+    db_->GetProperty(handle, rocksdb::DB::Properties::kLevelStats, &table);
     std::size_t begin = table.find('\n', table.find('\n') + 1);
     for (; begin < table.size(); begin = table.find('\n', begin + 1)) {
       char* end = nullptr;

@@ -212,10 +212,8 @@ Status RocksStore::OpenFiles(bool exists) {
   for (std::size_t i = 0; i < handles.size(); ++i) {
     const std::string& family_name = (*descriptors)[i].name;
     if (const std::optional<Name> name = ParseFamilyName(family_name)) {
-      Family& family = families_[*name];
-      family.handle = handles[i];
-      budgets_.filters->Add(db, handles[i]);
-      family.damage = marks_->Of(family_name);
+      Register(*name, handles[i]);
+      families_[*name].damage = marks_->Of(family_name);
     } else {
       default_family_ = handles[i];
     }
@@ -266,7 +264,7 @@ RocksStore::~RocksStore() {
   if (!flushed_before_close_) FlushBeforeClose();
   for (auto& [name, family] : families_) {
     family.shard.reset();
-    budgets_.filters->Remove(family.handle);
+    Unregister(name, family.handle);
     db_->DestroyColumnFamilyHandle(family.handle).PermitUncheckedError();  // Frees memory only.
   }
   db_->DestroyColumnFamilyHandle(default_family_).PermitUncheckedError();

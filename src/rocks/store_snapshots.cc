@@ -85,8 +85,7 @@ Status RocksStore::Adopt(Name name, const rocksdb::ExportImportFilesMetaData& ta
   });
   if (made.ok()) {
     const std::lock_guard lock(mutex_);
-    families_[name].handle = handle;
-    budgets_.filters->Add(db_.get(), handle);
+    Register(name, handle);
     return {};
   }
   if (!made.IsIOError()) return ReadStatus(made, "import " + FamilyName(name));

@@ -16,6 +16,7 @@ namespace {
 constexpr std::size_t kPoolParallelism = 4;
 constexpr std::size_t kApplyParallelism = 2;
 constexpr std::size_t kLogParallelism = 2;
+constexpr std::size_t kMonitorParallelism = 2;
 constexpr std::uint32_t kEventLinesPerSecond = 10;
 /// Of one shard's log: what its followers usually lack.
 constexpr std::size_t kLogCacheLeast = std::size_t{128} << 10;
@@ -69,6 +70,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   log_pool_ = std::make_unique<net::BlockingPool>(kLogParallelism, "log-reads");
   chunk_pool_ = std::make_unique<net::BlockingPool>(1, "chunks");
   shard_pool_ = std::make_unique<net::BlockingPool>(1, "whole-shards");
+  monitor_pool_ = std::make_unique<net::BlockingPool>(kMonitorParallelism, "monitor");
   node::NodeServices services;
   std::vector<net::EventLoop*> loops;
   for (const auto& loop : loops_) {
@@ -135,7 +137,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
                                        std::move(services));
   store_chores_ = std::make_unique<StoreChores>(shards_.get(), loops.front(), pool_.get());
   loop_delay_ = std::make_unique<LoopDelay>(std::vector<env::Loop*>(loops.begin(), loops.end()));
-  load_points_ = std::make_unique<Chore>(LoadHistory::kStep, loops.front(), pool_.get(),
+  load_points_ = std::make_unique<Chore>(LoadHistory::kStep, loops.front(), monitor_pool_.get(),
                                          [this] { AddLoadPoint(); });
   disk_watch_ = std::make_unique<DiskWatch>(
       std::vector<std::string>{flags_.data_dir, dir_->log_dir(), dir_->data_dir()},
@@ -220,8 +222,8 @@ Server::~Server() {
   if (links_ != nullptr) links_->Shutdown();
   if (shards_ != nullptr) shards_->EndWaiting();
   // Their tasks read the log, and wait for it.
-  for (net::BlockingPool* pool :
-       {pool_.get(), apply_pool_.get(), log_pool_.get(), chunk_pool_.get(), shard_pool_.get()}) {
+  for (net::BlockingPool* pool : {monitor_pool_.get(), pool_.get(), apply_pool_.get(),
+                                  log_pool_.get(), chunk_pool_.get(), shard_pool_.get()}) {
     if (pool != nullptr) pool->Stop();
   }
   // Finishes what was handed in, while its callbacks still find the loops.

@@ -37,7 +37,7 @@ Status Server::OpenHttp() {
   sources.figures = [this] { return Figures(); };
   sources.log_stalled_for = [this] { return log_->stalled_for(); };
   sources.store_text = [this](std::optional<ShardId> shard) { return shards_->Describe(shard); };
-  sources.pool = pool_.get();
+  sources.pool = monitor_pool_.get();
   pages_ = std::make_unique<HttpPages>(std::move(sources));
   const Result<bool> local = net::IsLocalOnly(http_listen_);
   if (!local.ok()) return {local.status().code(), "http_listen: " + local.status().message()};

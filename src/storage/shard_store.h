@@ -140,7 +140,8 @@ class ShardData {
     if (!found.ok()) return found.status();
     return copy;
   }
-  /// A page of a range, a consistent view of one moment. kUnavailable as for Get.
+  /// A page of a range, a consistent view of one moment. kUnavailable as for Get. kOverloaded, only
+  /// with RangeQuery::is_over: it would have to wait for writes, as others have for long.
   [[nodiscard]] virtual Result<RangePage> Range(const RangeQuery& query, ReadDepth depth) const = 0;
 
   /// A cursor over everything as it is now, the state in memory included. The data outlives it. Not

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tests/integration/accounting.h"
+#include "tests/unit/net/loopback.h"
 #include "tools/chaos/machine_faults.h"
 
 namespace ringfort::integration {
@@ -193,6 +194,29 @@ TEST_F(FaultyDisk, ThatStallsUnderTheDataHandsItsShardsOver) {
   StopWriters();
   ASSERT_TRUE(Eventually(seconds(30), [this] { return CaughtUp(); }));
   Account();
+}
+
+// The run: scans waited for the writes on all threads of the pool, which also made these pages.
+TEST_F(FaultyDisk, ThatStallsUnderTheDataAndScansStillShowsItsFigures) {
+  const std::uint16_t port = FreePort();
+  cluster_.Kill(1);
+  cluster_.Start(1, {"--http_listen=127.0.0.1:" + std::to_string(port)});
+  ASSERT_TRUE(Eventually(seconds(60), [this] { return CaughtUp(); }));
+  Client client = cluster_.Connect(seconds(20));
+  StartWriters(4, seconds(120));
+  Break(1, "data/", 0);
+  ASSERT_NO_FATAL_FAILURE(OverfillMemtables(client));
+  int refused = 0;
+  // Only those wait whose shard has an apply that does.
+  for (std::uint32_t scan = 0; scan < 5 * 16; ++scan) {
+    const auto page = client.ScanAll(
+        ScanAllPosition(scan % 16, 16),
+        {.timeout = milliseconds(200), .consistency = Consistency::kAnyReplica, .node = 1});
+    refused += page.status().code() == Code::kOverloaded ? 1 : 0;
+  }
+  EXPECT_GT(refused, 0);
+  EXPECT_THAT(net::HttpGet(port, "/readyz"), HasSubstr("HTTP/1.1 "));
+  EXPECT_THAT(net::HttpGet(port, "/metrics"), HasSubstr("ringfort_"));
 }
 
 // Node 1 alone has what node 3 lacks, and only on its disk.

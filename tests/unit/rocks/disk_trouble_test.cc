@@ -137,7 +137,8 @@ class DiskTrouble : public testing::Test {
   /// Too large to wait outside of RocksDB.
   static storage::Mutation Large() { return {.key = "large", .value = std::string(3000, 'v')}; }
 
-  /// While `change` waits for the disk, what a loop does with another replica ends.
+  /// While `change` waits for the disk, what a loop does with another replica ends. So does a
+  /// look at the figures, which would take a thread from the reads each time.
   void ExpectNoLoopWaitsFor(const std::function<Status()>& change) {
     ASSERT_TRUE(served_->Apply({{.key = "small", .value = "1"}}, At(1), false).ok());
     disk_->manifest_stalls = true;
@@ -150,6 +151,8 @@ class DiskTrouble : public testing::Test {
                 Code::kUnavailable);
       EXPECT_TRUE(served_->Apply({{.key = "small", .value = "2"}}, At(2), false).ok());
       EXPECT_EQ(served_->Get("small", storage::ReadDepth::kMemory).value(), "2");
+      EXPECT_FALSE(store_->FilesByLevel().empty());
+      EXPECT_FALSE(store_->Describe(kServed.shard).empty());
     });
     EXPECT_EQ(loop.wait_for(kPatience), std::future_status::ready);
     disk_->manifest_stalls = false;
@@ -173,6 +176,11 @@ TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsDropped) {
 TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMade) {
   Open();
   ExpectNoLoopWaitsFor([this] { return store_->Create({kNew}); });
+}
+
+TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMarkedAsDamaged) {
+  Open();
+  ExpectNoLoopWaitsFor([this] { return store_->MarkDamaged(kOther, {Code::kCorruption, "bad"}); });
 }
 
 // After a failed rename of CURRENT, RocksDB 7 removes the manifest that it still names.

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <future>
@@ -103,6 +104,47 @@ TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
   EXPECT_FALSE(store_->IsWriteStopped());
 }
 
+// [node.bounded]. The run: four scans took all threads for reads, until the disk was back.
+TEST_F(StoreFigures, FewScansWaitWithTheWrites) {
+  Options options = scratch_.options();
+  options.before_flush = [this] { const std::lock_guard wait(disk_); };
+  Open(options);
+  std::unique_lock slow_disk(disk_);
+  while (!store_->IsWriteStopped()) {
+    Put();
+    std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
+  }
+  Put();  // It stays among the recent writes.
+  constexpr int kScans = 6;
+  storage::RangeQuery query;
+  query.is_over = [] { return false; };
+  std::atomic<int> refused{0};
+  std::vector<std::future<void>> scans(kScans);
+  for (std::future<void>& scan : scans) {
+    scan = std::async(std::launch::async, [&] {
+      const auto page = data_->Range(query, storage::ReadDepth::kDisk);
+      if (page.status().code() == Code::kOverloaded) ++refused;
+      EXPECT_TRUE(page.ok() || page.status().code() == Code::kOverloaded);
+    });
+  }
+  EXPECT_TRUE(Await([&] { return refused == kScans - 1; }, std::chrono::seconds(30)));
+  slow_disk.unlock();
+  scans.clear();
+  EXPECT_EQ(refused, kScans - 1);
+}
+
+TEST(WaitingScans, AreOneOfEachReplicaAndTwoInAll) {
+  const std::array<int, 3> replicas{};
+  WaitingScans scans;
+  WaitingScans::Place first = scans.Enter(&replicas.at(0));
+  EXPECT_FALSE(scans.Enter(&replicas.at(0)));
+  const WaitingScans::Place second = scans.Enter(&replicas.at(1));
+  EXPECT_TRUE(first && second);
+  EXPECT_FALSE(scans.Enter(&replicas.at(2)));
+  first.reset();
+  EXPECT_TRUE(scans.Enter(&replicas.at(2)));
+}
+
 /// RocksDB's thread for compactions has other work.
 class WithoutCompactions : public StoreFigures {
  protected:
@@ -120,10 +162,11 @@ class WithoutCompactions : public StoreFigures {
         new std::future<void>(end_.get_future()));
   }
   void TearDown() override {
-    end_.set_value();
+    LetCompact();
     data_.reset();
     store_.reset();
   }
+  void LetCompact() { end_ = {}; }
   void MakeTables(int count) {
     for (int table = 0; table < count; ++table) {
       Put();
@@ -152,6 +195,19 @@ TEST_F(WithoutCompactions, DataThatAreMarkedDuringAFlushDoNotStopWrites) {
   ASSERT_TRUE(Await([&] { return data_->flushed_applied().value() == At(index_); },
                     std::chrono::seconds(30)));
   EXPECT_FALSE(store_->IsWriteStopped());
+}
+
+// The run: it flushed at each look. A second later the tables stopped the writes of all shards.
+TEST_F(WithoutCompactions, AnExportThatWaitsForThemMakesNoTables) {
+  MakeTables(18);
+  auto exported = std::async(std::launch::async, [this] { return store_->Export(kName).status(); });
+  for (int i = 0; i < 30; ++i) {
+    Put();
+    EXPECT_EQ(exported.wait_for(std::chrono::milliseconds(10)), std::future_status::timeout);
+  }
+  EXPECT_EQ(store_->FilesByLevel().at(0), 18U);
+  LetCompact();
+  EXPECT_TRUE(exported.get().ok());
 }
 
 TEST_F(WithoutCompactions, EarlyFlushesEndAtNineTables) {
