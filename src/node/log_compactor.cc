@@ -116,6 +116,7 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   std::size_t flushes = 0;
   std::map<ShardId, int> before = std::exchange(pressed_, {});
   for (const Kept& kept : shards) {
+    if (stopped_) return Status::Ok();
     const bool pressed = cut_regardless.contains(kept.shard);
     if (holders.contains(kept.shard)) {
       int& rounds = pressed_[kept.shard] = before[kept.shard];
@@ -150,7 +151,7 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
     });
   }
   int trims = full ? 0 : kTrimsPerRound;
-  return TrimLog(log_, options_.log_bytes_max, [&trims] { return trims-- > 0; });
+  return TrimLog(log_, options_.log_bytes_max, [&] { return !stopped_ && trims-- > 0; });
 }
 
 // Several segments may be written in the time of one round. But behind one that is stuck a cut

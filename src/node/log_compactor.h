@@ -3,6 +3,7 @@
 // want of a quorum, is written to the log once more.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -58,6 +59,7 @@ class LogCompactor {
   using OnStuck = std::function<void(ShardId)>;
 
   void Start(Collect collect, CountWork count_work, OnStuck on_stuck);
+  /// A round that is at work ends after its present shard.
   void Stop() { stopped_ = true; }
 
  private:
@@ -107,7 +109,7 @@ class LogCompactor {
   std::size_t rewritten_bytes_ = 0;
   /// The size of the log when it was last said who keeps it so large.
   std::size_t said_at_bytes_ = 0;
-  bool stopped_ = false;
+  std::atomic<bool> stopped_{false};
 };
 
 }  // namespace ringfort::node

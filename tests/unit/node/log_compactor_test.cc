@@ -43,6 +43,7 @@ class CountedData final : public storage::ShardData {
   }
   Status Flush() override {
     ++flushes;
+    on_flush();
     return fails ? Status(Code::kIoError, "no disk") : Status::Ok();
   }
   std::uint64_t size_bytes() const override { return 0; }
@@ -50,6 +51,7 @@ class CountedData final : public storage::ShardData {
   int flushes = 0;
   mutable int asked = 0;
   bool fails = false;
+  std::function<void()> on_flush = [] {};
 };
 
 class LogCompactorTest : public testing::Test {
@@ -329,6 +331,15 @@ TEST_F(LogCompactorTest, AFailedFlushIsFatal) {
   loop_.Pass(0s);
   ASSERT_THAT(fatal_, SizeIs(1));
   EXPECT_EQ(fatal_[0].code(), Code::kIoError);
+}
+
+// The run: SIGTERM waited for up to 512 flushes, one after the other.
+TEST_F(LogCompactorTest, AStopEndsTheRound) {
+  log_.usage_now = {1001, {ShardId(0), ShardId(1), ShardId(2)}};
+  Start(3);
+  data_[0]->on_flush = [this] { compactor_.Stop(); };
+  loop_.Pass(5s);
+  EXPECT_THAT(Flushes(), ElementsAre(1, 0, 0));
 }
 
 TEST_F(LogCompactorTest, StoppedLooksNoMore) {
