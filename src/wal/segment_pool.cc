@@ -17,6 +17,8 @@ namespace {
 constexpr std::uint64_t kFillChunkBytes = 1 << 20;
 /// How often to look whether the last reader of a retired segment has let go of it.
 constexpr std::chrono::milliseconds kReaderPoll{5};
+/// How long a log without room waits for that, before it ends.
+constexpr std::chrono::seconds kReaderWaitMax{1};
 /// How long after a failure a file is made ahead, or retired, again.
 constexpr std::chrono::seconds kFillPause{1};
 constexpr std::chrono::seconds kRetireAtCloseMax{1};
@@ -71,6 +73,7 @@ Result<File> SegmentPool::Take(std::uint64_t bytes_min) {
       wanted_bytes_ = std::max(bytes_min, segment_bytes_);
       fill_failure_ = Status::Ok();
       retire_again_ = {};
+      wanted_at_ = std::chrono::steady_clock::now();
       wake_helper_.notify_one();
       wake_taker_.wait(lock, [this] { return wanted_bytes_ == 0; });
       if (!fill_failure_.ok()) return fill_failure_;
@@ -102,6 +105,12 @@ bool SegmentPool::MayFill() const {
 bool SegmentPool::MayRetire() const {
   return !retired_.empty() && retire_failure_.ok() && retired_.front().readers.expired() &&
          std::chrono::steady_clock::now() >= retire_again_;
+}
+
+bool SegmentPool::IsRoomAboutToCome() const {
+  const auto now = std::chrono::steady_clock::now();
+  return fill_failure_.code() == Code::kDiskFull && !retired_.empty() && retire_failure_.ok() &&
+         now >= retire_again_ && now < wanted_at_ + kReaderWaitMax;
 }
 
 void SegmentPool::Run() {
@@ -148,6 +157,10 @@ void SegmentPool::FillOne(std::unique_lock<std::mutex>& lock) {
     spares_.push_back(*std::move(filled));
   } else {
     fill_again_ = std::chrono::steady_clock::now() + kFillPause;
+    if (wanted != 0 && IsRoomAboutToCome()) {
+      wake_helper_.wait_for(lock, kReaderPoll);
+      return;
+    }
   }
   // Where a fill ahead of time failed, a Take that came meanwhile still gets its own try.
   if (fill_failure_.ok() ? serves_taker : wanted != 0) {

@@ -56,6 +56,8 @@ class SegmentPool {
   void Run();
   [[nodiscard]] bool MayFill() const;
   [[nodiscard]] bool MayRetire() const;
+  /// For a Take that found the disk full: a retired file waits only for its readers.
+  [[nodiscard]] bool IsRoomAboutToCome() const;
   /// Lock held by the caller and released meanwhile.
   void FillOne(std::unique_lock<std::mutex>& lock);
   void RetireOne(std::unique_lock<std::mutex>& lock);
@@ -73,8 +75,9 @@ class SegmentPool {
   std::deque<File> spares_;
   std::deque<Retired> retired_;
   std::uint64_t next_spare_ = 1;
-  /// How large a file Take waits for; 0 when it does not wait.
+  /// How large a file Take waits for, and since when; 0 when it does not wait.
   std::uint64_t wanted_bytes_ = 0;
+  std::chrono::steady_clock::time_point wanted_at_;
   /// Why the last try to make a file failed. The next Take that waits forgets it.
   Status fill_failure_;
   /// When a file is made ahead again after a failure.

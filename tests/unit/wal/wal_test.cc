@@ -180,6 +180,26 @@ TEST_F(WalTest, AFullDiskGetsBackTheSegmentsThatAreCut) {
   for (int i = 0; i < 30; ++i) ASSERT_TRUE(Append(++last).ok());
 }
 
+// The run: the log ended the node, though the reader was about to let go.
+TEST_F(WalTest, AFullDiskWaitsALittleForASegmentThatIsCutAndStillRead) {
+  constexpr std::size_t kSegment = 64 << 10;
+  const std::shared_ptr<Directory> directory = Directory::OpenOrCreate(dir_, disk_).value();
+  File file = File::Create(directory->PathOf(SegmentName(1)), disk_).value();
+  ASSERT_TRUE(file.WriteAt(0, std::string(kSegment, '\0')).ok());
+  SegmentHeader header;
+  header.sequence = 1;
+  header.segment_bytes = kSegment;
+  auto read = std::make_shared<Segment>(std::move(file), header);
+  disk_.free_bytes = 0;
+  SegmentPool pool(directory, disk_, kSegment, {});
+  pool.Retire(read);
+  EXPECT_EQ(pool.Take(0).status().code(), Code::kDiskFull) << "not for ever";
+  auto taken = std::async(std::launch::async, [&pool] { return pool.Take(0).status(); });
+  taken.wait_for(std::chrono::milliseconds(20));
+  read.reset();
+  EXPECT_TRUE(taken.get().ok());
+}
+
 // A file for the next segment was begun, and filled the disk for everybody before it failed.
 TEST_F(WalTest, NothingIsWrittenForASegmentThatDoesNotFit) {
   Open();
