@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/world.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <sstream>
 #include <utility>
@@ -56,7 +57,11 @@ node::NodeOptions NodeOptionsOf(Random& random) {
 }  // namespace
 
 std::string RepeatCommand(const WorldOptions& options) {
-  return "ringfort-sim --seed=" + std::to_string(options.seed) + " --seconds=" +
+  const char* const mistake = std::getenv("RINGFORT_MISTAKE");  // NOLINT: nobody sets any
+  const std::string program =
+      mistake == nullptr ? "ringfort-sim"
+                         : "RINGFORT_MISTAKE=" + std::string(mistake) + " ringfort-sim-planted";
+  return program + " --seed=" + std::to_string(options.seed) + " --seconds=" +
          std::to_string(
              std::chrono::duration_cast<std::chrono::seconds>(options.safety_phase).count()) +
          " --nodes=" + std::to_string(options.nodes) +
