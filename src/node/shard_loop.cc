@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "raft/node_windows.h"
 #include "ringfort/peer.pb.h"
 #include "wire/message_size.h"
 
@@ -23,6 +24,18 @@ bool LeaveOutCommands(raft::Message* message) {
   if (first == append->entries.end()) return true;
   append->entries.erase(first, append->entries.end());
   return !append->entries.empty();
+}
+
+std::size_t BytesOf(const std::vector<raft::Entry>& entries) {
+  std::size_t bytes = 0;
+  for (const raft::Entry& entry : entries) bytes += entry.size_bytes();
+  return bytes;
+}
+
+/// Smaller ones are bounded by their sender [log.node-window].
+bool IsLargeAppend(const raft::Message& message) {
+  const auto* append = std::get_if<raft::AppendRequest>(&message.body);
+  return append != nullptr && BytesOf(append->entries) > raft::NodeWindows::Limits().own_bytes;
 }
 
 /// Leaves room for as many again.
@@ -220,10 +233,18 @@ void ShardLoop::Store() {
   if (effects_.updates.empty()) return;
   ++batching_.log_writes;
   recent_entries_ /= 2;
-  for (const auto& update : effects_.updates) recent_entries_ += update.entries.size();
+  std::size_t bytes = 0;
+  for (const auto& update : effects_.updates) {
+    recent_entries_ += update.entries.size();
+    const Slot* const slot = SlotOf(update.shard);
+    const bool leads = slot != nullptr && slot->replica->raft().role() == raft::Role::kPrimary;
+    if (!leads) bytes += BytesOf(update.entries);
+  }
+  unstored_bytes_ += bytes;
   auto stored = std::make_shared<std::vector<replica::Effects::Stored>>(TakeAll(&effects_.stored));
-  services_.log->Append(TakeAll(&effects_.updates), [this, stored](Status status) {
-    services_.loop->Post([this, stored, status = std::move(status)] {
+  services_.log->Append(TakeAll(&effects_.updates), [this, stored, bytes](Status status) {
+    services_.loop->Post([this, stored, bytes, status = std::move(status)] {
+      unstored_bytes_ -= bytes;
       if (!status.ok()) {
         OnFatal(status);
         return;
@@ -289,9 +310,11 @@ bool ShardLoop::SendBytes(NodeId to, ByteRope message) {
 void ShardLoop::Deliver(const env::PeerIdentity& from, std::vector<wire::ShardMessage> messages) {
   const MonotonicTime now = Now();
   const bool takes_commands = TakesCommands(services_.self);
+  const bool is_log_behind = unstored_bytes_ >= options_.unstored_bytes_max;
   for (wire::ShardMessage& message : messages) {
-    // The sender leaves them out too, once it has heard of it.
-    if (!takes_commands && !LeaveOutCommands(&message.message)) continue;
+    // Without room the sender leaves them out too, once it has heard of it.
+    const bool is_refused = !takes_commands || (is_log_behind && IsLargeAppend(message.message));
+    if (is_refused && !LeaveOutCommands(&message.message)) continue;
     Slot* const slot = SlotOf(message.shard);
     if (slot == nullptr) continue;
     Refresh(slot);

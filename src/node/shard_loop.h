@@ -55,6 +55,9 @@ struct ShardLoopOptions {
   Duration stall_max = std::chrono::milliseconds(600);
   /// One message to a peer has at most so many bytes, or carries a single append.
   std::size_t message_bytes_max = std::size_t{4} << 20;
+  /// While so many bytes of other nodes' entries wait for the log, large appends are not taken
+  /// [log.follower-window].
+  std::size_t unstored_bytes_max = std::size_t{256} << 20;
   /// A peer that is not heard of for so long wakes all shards: they have their own timers.
   Duration peer_unheard_max = std::chrono::milliseconds(500);
   /// ForEachInSlices visits so many replicas in a task, at least 1; more where it would else take
@@ -411,6 +414,8 @@ class ShardLoop final : public replica::Host {
   replica::Effects effects_;
   /// How many entries the last two log writes had together, about.
   std::size_t recent_entries_ = 0;
+  /// Of followers' entries that the log has been handed and has not stored yet.
+  std::size_t unstored_bytes_ = 0;
   Batching batching_;
   bool store_posted_ = false;
   bool pass_posted_ = false;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "node/bootstrap.h"
+#include "ringfort/limits.h"
 
 namespace ringfort::server {
 namespace {
@@ -20,6 +21,8 @@ constexpr std::size_t kMonitorParallelism = 2;
 constexpr std::uint32_t kEventLinesPerSecond = 10;
 /// Of one shard's log: what its followers usually lack.
 constexpr std::size_t kLogCacheLeast = std::size_t{128} << 10;
+/// Of one loop: several of the largest entries.
+constexpr std::size_t kUnstoredBytesLeast = 4 * limits::kBatchMax;
 }  // namespace
 
 Result<std::unique_ptr<Server>> Server::Start(const ServerFlags& flags, Services services) {
@@ -44,6 +47,10 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   options.liveness.lease = flags_.lease;
   options.liveness.interval = flags_.heartbeat_interval;
   options.shard_loop.watch_interval = 2 * flags_.heartbeat_interval;
+  // The windows of four peers.
+  options.shard_loop.unstored_bytes_max = std::max<std::uint64_t>(
+      4 * flags_.memory.peer_outbox_bytes / static_cast<std::uint64_t>(flags_.io_threads),
+      kUnstoredBytesLeast);
   options.shard_loop.stall_max = flags_.election_timeout;
   // Two heartbeats before the timers of those who hear of nothing else run out.
   options.shard_loop.peer_unheard_max = flags_.election_timeout - 2 * flags_.heartbeat_interval;

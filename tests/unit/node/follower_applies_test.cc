@@ -146,5 +146,25 @@ TEST_F(ManyFollowers, ThatHaveAppliedTogetherDriftApart) {
   EXPECT_EQ(batches, 50);
 }
 
+// [log.follower-window]. The run: the log stalls, and each of 1,024 shards gets a put of 1 MB.
+TEST(FollowersOfASlowLog, TakeNoLargeAppendsBeyondTheirBound) {
+  LoneLoop world(3, {.unstored_bytes_max = 250'000});
+  world.Follow(2, Term(3));
+  const auto takes = [&world](std::size_t bytes) {
+    raft::AppendRequest append;
+    append.previous_index = world.raft().log().last_index();
+    append.previous_term = Term(3);
+    append.primary_last = append.previous_index + 1;
+    append.entries = {{Term(3), append.primary_last, raft::EntryKind::kCommand,
+                       SharedBytes(std::string(bytes, 'v'))}};
+    world.Hear(2, Term(3), append);
+    return world.raft().log().last_index() == append.primary_last;
+  };
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(takes(100'000)) << "what is stored does not count";
+  world.StallDisk();
+  for (int i = 0; i < 10; ++i) EXPECT_EQ(takes(100'000), i < 3) << i;
+  EXPECT_TRUE(takes(10'000));
+}
+
 }  // namespace
 }  // namespace ringfort::node
