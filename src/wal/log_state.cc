@@ -175,6 +175,7 @@ void ShardLog::DropThrough(LogIndex index) {
   if (head_ > entries_.size() / 2) {
     entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(head_));
     head_ = 0;
+    if (entries_.size() < entries_.capacity() / 4) entries_.shrink_to_fit();
   }
 }
 

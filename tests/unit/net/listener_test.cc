@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "net/server.h"
+#include "tests/unit/base/heap_bytes.h"
 #include "tests/unit/net/loopback.h"
 #include "wire/id_codec.h"
 #include "wire/status_codec.h"

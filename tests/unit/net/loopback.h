@@ -2,7 +2,6 @@
 #pragma once
 
 #include <gtest/gtest.h>
-#include <malloc.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
@@ -26,12 +25,6 @@ namespace ringfort::net {
 
 /// A test that waits longer than this has failed.
 inline constexpr std::chrono::seconds kPatience{20};
-
-/// What the process has allocated. Always 0 under sanitizers, which have a heap of their own.
-inline std::size_t HeapBytes() {
-  const struct mallinfo2 heap = ::mallinfo2();
-  return heap.uordblks + heap.hblkhd;
-}
 
 /// Values in the order in which some thread brought them.
 template <typename T>

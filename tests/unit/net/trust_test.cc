@@ -11,6 +11,7 @@
 #include "net/channel.h"
 #include "net/connection_group.h"
 #include "net/server.h"
+#include "tests/unit/base/heap_bytes.h"
 #include "tests/unit/net/loopback.h"
 #include "tests/unit/tls/scratch.h"
 #include "tls/files.h"

@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "features/features.h"
+#include "tests/unit/base/heap_bytes.h"
 #include "tests/unit/wal/scratch_log.h"
 
 namespace ringfort::wal {
@@ -79,6 +80,21 @@ TEST_F(WalTest, ASegmentHasRoomBehindTheStatesOfManyShards) {
   }
   wal_.reset();
   EXPECT_LE(*ParseSegmentName(LastSegment(LoadImage(dir_))), 12U);
+}
+
+// The run: one shard after the other is the hot one, and each keeps 8 to 16 MiB for ever.
+TEST_F(WalTest, ACutGivesBackTheMemoryOfItsEntries) {
+  constexpr std::uint64_t kEntries = 200'000;
+  Open();
+  const std::size_t before = HeapBytes();
+  for (std::uint64_t last = 0; last < kEntries;) {
+    storage::LogUpdate update = OneEntry(kShard, 1, ++last, 1);
+    while (last % 1000 != 0) update.entries.push_back(MakeEntry(1, ++last, 1));
+    ASSERT_TRUE(AppendAndWait(*wal_, {std::move(update)}).ok());
+  }
+  wal_->TruncatePrefix(kShard, LogIndex(kEntries - 1), Term(1), {});
+  ASSERT_TRUE(wal_->Sync().ok());
+  EXPECT_LT(HeapBytes(), before + 1'000'000);
 }
 
 // A node that stopped met replicas that were held by what the log had yet to clean up.
