@@ -53,11 +53,8 @@ def Running(words, **how):
 
 
 def ProcessorSeconds(pids):
-    ticks = 0
-    for pid in pids:
-        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-        ticks += int(fields[11]) + int(fields[12])
-    return ticks / os.sysconf("SC_CLK_TCK")
+    """By the processes' own clocks, as clock_getcpuclockid(3) names them: the ticks of /proc are too coarse for idle nodes."""
+    return sum(time.clock_gettime(~int(pid) << 3 | 2) for pid in pids)
 
 
 def StolenSeconds():

@@ -10,6 +10,7 @@ import os
 import re
 import subprocess
 import tempfile
+import time
 
 from .cluster import ROOT, Output, Running, Until
 
@@ -29,7 +30,8 @@ def Load(source):
 
 def Figures(line):
     failed = re.search(r"failed (\d+)", line)  # The load for Redis ends at its first error.
-    return {"per_second": float(line.split()[0]), "p99_ms": float(re.search(r"p99 (\S+)", line)[1]), "errors": int(failed[1]) if failed else 0}
+    return {"per_second": float(line.split()[0]), **{f"{name}_ms": float(ms) for name, ms in re.findall(r"(p50|p99) (\S+)", line)},
+            "errors": int(failed[1]) if failed else 0}
 
 
 def Answer(words):
@@ -44,15 +46,16 @@ def Redis(pin=False):
         pipeline = outstanding // connections
         if kind == "put":
             return Figures(Output([load, "7201", *map(str, (connections, pipeline, seconds, 100, 100000))]))
-        requests = seconds * (60000 if pipeline == 1 else 400000)
+        requests = seconds * (10000 if connections == 1 else 60000 if pipeline == 1 else 400000)
         words = f"redis-benchmark -p 7201 -t get -r 100000 -c {connections} -P {pipeline} -n {requests} --csv"
         row = next(csv.DictReader(Output(words.split()).splitlines()))
-        return {"per_second": float(row["rps"]), "p99_ms": float(row["p99_latency_ms"])}
+        return {"per_second": float(row["rps"]), "p50_ms": float(row["p50_latency_ms"]), "p99_ms": float(row["p99_latency_ms"])}
 
     load = Load("redis_wait.c")
     with contextlib.ExitStack() as stack:
         for port, cpu in zip((7201, 7202, 7203), itertools.cycle(sorted(os.sched_getaffinity(0)))):
             words = f"redis-server --port {port} --bind 127.0.0.1 --appendonly yes --appendfsync always --repl-diskless-sync-delay 0"
+            words += " --auto-aof-rewrite-percentage 0"  # Or one would fall into some runs, and not into others.
             words += "" if port == 7201 else " --replicaof 127.0.0.1 7201"
             words += f" --server_cpulist {cpu}" if pin else ""
             stack.enter_context(Running([*words.split(), "--save", ""], cwd=stack.enter_context(tempfile.TemporaryDirectory())))
@@ -66,6 +69,12 @@ def Redis(pin=False):
 @contextlib.contextmanager
 def Etcd():
     """Three members; gets are linearizable."""
+    def Measure(kind, outstanding, seconds):
+        # Each read copies a buffer that bulk writes have grown, which halves the gets. A commit without keys makes it small again.
+        Output("etcdctl --endpoints=127.0.0.1:7301 lease grant 600".split())
+        time.sleep(0.3)  # It commits every 100 ms.
+        return Figures(Output([load, kind, *map(str, (outstanding, seconds, 100, 100000))]))
+
     load = Load("etcd_load.go")
     members = ",".join(f"n{i}=http://127.0.0.1:73{i}2" for i in range(3))
     with contextlib.ExitStack() as stack:
@@ -76,4 +85,4 @@ def Etcd():
             stack.enter_context(Running(words.split(), cwd=stack.enter_context(tempfile.TemporaryDirectory())))
         Until(lambda: "OK" in Answer("etcdctl --endpoints=127.0.0.1:7301 put k v".split()), "etcd did not answer")
         Output([load, "load", "1", "1", "100", "100000"])
-        yield lambda kind, outstanding, seconds: Figures(Output([load, kind, *map(str, (outstanding, seconds, 100, 100000))]))
+        yield Measure

@@ -5,9 +5,8 @@ import time
 
 from .cluster import WINDOW_S, Cluster
 
-# Bytes of a value, and single puts after the load. Many small entries take longest to replay: these are more than a node
-# leaves unflushed.
-DATA = {"large": (1024, 0), "small": (100, 2_000_000)}
+# Bytes of a value, and single puts after the load: more than a node leaves unflushed.
+DATA = {"large": (1024, 500_000), "small": (100, 2_000_000)}
 # Long enough for a node to flush early what the full load has left (decision 0056).
 LIGHT_RATE = 2000
 LIGHT_S = 150
@@ -55,12 +54,12 @@ def Restarts(name, stores, rounds):
         Put(cluster, keys, puts)
         for _ in range(rounds):
             for store, programs in reversed(stores.items()):
-                if puts and cluster.env["RINGFORT_BIN_DIR"] != str(programs):
+                if cluster.env["RINGFORT_BIN_DIR"] != str(programs):
                     Fill(cluster, programs, keys, puts)
                 Put(cluster, keys, puts // 5)  # More than was flushed early meanwhile.
                 cluster.KillAll()
                 yield "kill -9 at full load", store, Start(cluster, programs, keys)
-        if puts:
+        if name == "small":  # Many small entries take longest to replay.
             for store, programs in reversed(stores.items()):
                 Fill(cluster, programs, keys, puts)
                 for seconds in [LIGHT_S] + [WINDOW_S] * (rounds - 1):
@@ -68,7 +67,7 @@ def Restarts(name, stores, rounds):
                                                "--outstanding=20000", "--timeout=30s")
                     cluster.KillAll()
                     yield f"kill -9 at {LIGHT_RATE:,} puts/s", store, Start(cluster, programs, keys)
-        for _ in range(rounds if puts else 1):
+        for _ in range(rounds):
             for store, programs in reversed(stores.items()):
                 Fill(cluster, programs, keys, puts)
                 cluster.Do("down")

@@ -55,7 +55,7 @@ TEST(Load, AScanThatMissesAKeyIsWrong) {
   ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster.Serves(client); }));
   bench::LoadOptions options;
   options.workload = bench::YcsbWorkload("e");
-  options.grouped = options.keys_are_there = true;
+  options.grouped = true;
   options.outstanding = 1;
   options.keys = 50;
   options.value_bytes = 10;

@@ -74,8 +74,7 @@ std::optional<bool> IsRight(const ScanPage& page, std::uint64_t key, const LoadO
   if (page.entries.empty() || !IsValueOf(key, page.entries.front().value, options)) return false;
   const std::uint64_t first = key - key % kKeysOfAShardKey;
   // Only keys that the run inserts may be missing.
-  const std::uint64_t due_end =
-      options.keys_are_there ? std::min(options.keys, first + kKeysOfAShardKey) : 0;
+  const std::uint64_t due_end = std::min(options.keys, first + kKeysOfAShardKey);
   std::uint64_t next = key;
   for (const ScanEntry& entry : page.entries) {
     std::uint64_t place = 0;
@@ -283,7 +282,10 @@ class Lane {
     if (status.code() != Code::kOverloaded) ++answered_.answered;
     if (is_right.has_value()) ++answered_.checked;
     if (is_right == false) ++answered_.wrong;
-    if (choice.is_after_warmup || now >= counted_from_ + kWarmupOverrunMax) {
+    // The library refuses those inside the call, and the next one, too: the stack would overflow.
+    const bool is_hopeless =
+        status.code() == Code::kTooLarge || status.code() == Code::kInvalidArgument;
+    if (choice.is_after_warmup || is_hopeless || now >= counted_from_ + kWarmupOverrunMax) {
       if (status.ok()) {
         answered_.latencies.Record(now - begin);
         answered_.by_kind[static_cast<std::size_t>(choice.kind)].Record(now - begin);
@@ -291,9 +293,6 @@ class Lane {
         Count(&answered_.errors, status);
       }
     }
-    // The library refuses those inside the call, and the next one, too: the stack would overflow.
-    const bool is_hopeless =
-        status.code() == Code::kTooLarge || status.code() == Code::kInvalidArgument;
     return !IsOver(now) && !is_hopeless && options_.rate == 0;
   }
 

@@ -39,7 +39,8 @@ struct LoadOptions {
   /// Connections; the outstanding requests are spread over them.
   std::size_t clients = 1;
   std::uint64_t keys = 0;
-  /// This program has just written them for good: a get or a scan that misses one is wrong.
+  /// This program has just written them for good: a get that misses one is wrong. A scan that
+  /// does always is.
   bool keys_are_there = false;
   /// Before each key: loads with different ones meet nowhere.
   std::string prefix = {};

@@ -1,6 +1,7 @@
 // ringfort-bench put, get, scan, mixed, ycsb: flags in, figures out.
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
@@ -41,10 +42,8 @@ Workload WorkloadOf(const cli::CommandLine& line) {
     workload.mix = {gets, 100 - gets, 0, 0, 0};
   }
   if (line.Has("distribution")) {
-    const std::string name = line.Text("distribution");
-    workload.distribution = name == "uniform"   ? Distribution::kUniform
-                            : name == "zipfian" ? Distribution::kZipfian
-                                                : Distribution::kLatest;
+    const auto* const name = std::ranges::find(kDistributionNames, line.Text("distribution"));
+    workload.distribution = static_cast<Distribution>(name - kDistributionNames.begin());
   }
   return workload;
 }
@@ -52,7 +51,8 @@ Workload WorkloadOf(const cli::CommandLine& line) {
 LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   LoadOptions options;
   options.workload = WorkloadOf(line);
-  options.grouped = line.command() == "ycsb" || line.command() == "scan";
+  // Only there: inserts then go to one shard after the other, where YCSB scatters them.
+  options.grouped = options.workload.mix[static_cast<std::size_t>(RequestKind::kScan)] > 0;
   options.key_bytes = line.Number("key_bytes");
   if (line.Has("rate")) options.rate = static_cast<double>(line.Number("rate"));
   options.burst = line.Number("burst");
@@ -108,6 +108,12 @@ void PrintJson(const cli::CommandLine& line, const LoadOptions& options, const L
       {"mode", line.command()},       {"outstanding", options.outstanding},
       {"blocking", options.blocking}, {"clients", options.clients},
       {"keys", options.keys},         {"value_bytes", options.value_bytes}};
+  if (line.command() == "ycsb") json["workload"] = line.Text("workload");
+  json["distribution"] =
+      kDistributionNames[static_cast<std::size_t>(options.workload.distribution)];
+  if (options.rate > 0) json["rate"] = line.Number("rate");
+  json["seed"] = options.seed;
+  json["warmup_seconds"] = std::chrono::duration<double>(options.warmup).count();
   json.update(FiguresJson(result));
   json["answered"] = result.answered;
   if (options.rate > 0) json["not_begun"] = result.not_begun;

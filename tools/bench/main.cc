@@ -60,7 +60,7 @@ std::vector<Flag> LoadFlags() {
       {.name = "distribution",
        .kind = FlagKind::kChoice,
        .help = "of the keys that are asked for; else uniform, or as the workload has it",
-       .choices = {"uniform", "zipfian", "latest"}},
+       .choices = {kDistributionNames.begin(), kDistributionNames.end()}},
       {.name = "phase",
        .kind = FlagKind::kChoice,
        .default_value = "both",
@@ -99,7 +99,7 @@ std::vector<Flag> LoadFlags() {
       {.name = "at_least_once",
        .kind = FlagKind::kSwitch,
        .help = "puts that have to be sent again may happen twice"},
-      Number("seed", "1", "of keys and values", 0, UINT64_MAX)};
+      Number("seed", "1", "of the choice of keys and requests", 0, UINT64_MAX)};
 }
 
 std::vector<BenchCommand> LoadCommands() {
@@ -130,9 +130,10 @@ std::vector<BenchCommand> LoadCommands() {
         .summary = "Writes all keys, then runs a workload of the Yahoo! Cloud Serving Benchmark.",
         .details =
             "a: half reads, half updates; b: 95 % reads; c: reads; d: reads of what was inserted"
-            " last; e: short scans, which end with their shard key of 100 entries; f: reads, and "
-            "read-modify-writes. Most requests are for a few"
-            " keys.",
+            " last; e: short scans; f: reads, and read-modify-writes. Most requests are for a few"
+            " keys. e has keys of its own to load, 100 for each shard key. A scan ends with that,"
+            " and so has 34 entries in the mean, where YCSB has 50. What is read is checked for"
+            " being its key's value, not for being the newest: ringfort-chaos does that.",
         .flags = ycsb},
        RunLoadCommand},
   };

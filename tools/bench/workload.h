@@ -25,6 +25,8 @@ enum class Distribution : std::uint8_t {
   kZipfian,  ///< Rank n has the weight 1 / n^0.99, and a hash of the rank names its key.
   kLatest,   ///< The same weights; rank 1 is the key that was inserted last.
 };
+inline constexpr std::array<std::string_view, 3> kDistributionNames = {"uniform", "zipfian",
+                                                                       "latest"};
 
 struct Workload {
   Mix mix{0, 100, 0, 0, 0};

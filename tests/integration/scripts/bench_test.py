@@ -55,11 +55,11 @@ class TimedTest(unittest.TestCase):
             self.assertEqual(cluster.Bench("mixed", *SHORT, "--phase=run")["errors"], {})
             for workload in "ef":
                 ran = cluster.Bench("ycsb", f"--workload={workload}", *SHORT, "--blocking", "--clients=2")
-                self.assertEqual((ran["errors"], len(ran["kinds"])), ({}, 2))
+                self.assertEqual((ran["workload"], ran["distribution"], ran["errors"], len(ran["kinds"])), (workload, "zipfian", {}, 2))
             self.assertFails(cluster, "leave out --blocking or --rate", "put", "--blocking", "--rate=1")
             self.assertFails(cluster, "at most 65,536 requests", "get", "--value_bytes=8", "--outstanding=65537")
             self.assertFails(cluster, "at most 4,096 threads", "put", "--blocking", "--outstanding=4097")
-            self.assertFails(cluster, "no request succeeded", "put", "--prefix=" + "p" * 1024)
+            self.assertFails(cluster, "no request succeeded: TooLarge", "put", "--prefix=" + "p" * 1024)
             self.assertNotEqual(*(cluster.Ctl("get", key)["value_base64"][12:] for key in ("bench/1", "bench/2")))
             for wrong in ("another value", ""):
                 cluster.Ctl("put", "bench/199", wrong)
