@@ -32,12 +32,6 @@ std::size_t BytesOf(const std::vector<raft::Entry>& entries) {
   return bytes;
 }
 
-/// Smaller ones are bounded by their sender [log.node-window].
-bool IsLargeAppend(const raft::Message& message) {
-  const auto* append = std::get_if<raft::AppendRequest>(&message.body);
-  return append != nullptr && BytesOf(append->entries) > raft::NodeWindows::Limits().own_bytes;
-}
-
 /// Leaves room for as many again.
 template <typename T>
 std::vector<T> TakeAll(std::vector<T>* from) {
@@ -310,17 +304,31 @@ bool ShardLoop::SendBytes(NodeId to, ByteRope message) {
 void ShardLoop::Deliver(const env::PeerIdentity& from, std::vector<wire::ShardMessage> messages) {
   const MonotonicTime now = Now();
   const bool takes_commands = TakesCommands(services_.self);
-  const bool is_log_behind = unstored_bytes_ >= options_.unstored_bytes_max;
   for (wire::ShardMessage& message : messages) {
-    // Without room the sender leaves them out too, once it has heard of it.
-    const bool is_refused = !takes_commands || (is_log_behind && IsLargeAppend(message.message));
-    if (is_refused && !LeaveOutCommands(&message.message)) continue;
+    // The sender leaves them out too, once it has heard of it.
+    if (!takes_commands && !LeaveOutCommands(&message.message)) continue;
     Slot* const slot = SlotOf(message.shard);
-    if (slot == nullptr) continue;
+    if (slot == nullptr || !PassesWindow(slot, &message.message)) continue;
     Refresh(slot);
     Activate(slot);  // Also a message that needs no turn may move the deadline.
     slot->replica->Receive(from, message.message, now);
   }
+}
+
+// [log.follower-window]
+bool ShardLoop::PassesWindow(Slot* slot, raft::Message* message) const {
+  const auto* append = std::get_if<raft::AppendRequest>(&message->body);
+  if (append == nullptr) return true;
+  if (unstored_bytes_ < options_.unstored_bytes_max) {
+    slot->append_dropped_in = Term();
+    return true;
+  }
+  // With an answer to its probe, the primary would send the entries again at once.
+  if (slot->append_dropped_in == message->term) return false;
+  // Small ones are bounded by their sender [log.node-window].
+  if (BytesOf(append->entries) <= raft::NodeWindows::Limits().own_bytes) return true;
+  slot->append_dropped_in = message->term;
+  return LeaveOutCommands(message);
 }
 
 void ShardLoop::Seed(NodeId from, proto::SnapshotMessage message) {

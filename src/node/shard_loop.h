@@ -309,6 +309,8 @@ class ShardLoop final : public replica::Host {
     /// Of its followers' nodes, and of its primary's.
     std::map<NodeId, Given> promises;
     Given heartbeats;
+    /// Of the last append that the log had no room for; 0 once it has room.
+    Term append_dropped_in = {};
   };
   struct Peer {
     env::PeerIdentity identity;
@@ -382,6 +384,8 @@ class ShardLoop final : public replica::Host {
   void Store();
   void SendMessages();
   bool SendBytes(NodeId to, ByteRope message);
+  /// False: it is dropped. It may be cut short.
+  bool PassesWindow(Slot* slot, raft::Message* message) const;
   [[nodiscard]] bool TakesCommands(NodeId node) const {
     return RoomOf(node) != storage::DiskRoom::kExhausted;
   }

@@ -162,8 +162,10 @@ TEST(FollowersOfASlowLog, TakeNoLargeAppendsBeyondTheirBound) {
   };
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(takes(100'000)) << "what is stored does not count";
   world.StallDisk();
-  for (int i = 0; i < 10; ++i) EXPECT_EQ(takes(100'000), i < 3) << i;
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(takes(100'000)) << i;
   EXPECT_TRUE(takes(10'000));
+  EXPECT_FALSE(takes(100'000));
+  EXPECT_FALSE(takes(0)) << "each answer would have the large one sent again";
 }
 
 }  // namespace
