@@ -55,6 +55,13 @@ class FaultyDisk : public Accounting {
     }
   }
 
+  static bool AppliesStandStill(Client& client, std::uint32_t node) {
+    const auto status = client.NodeStatus(node);
+    return status.ok() && std::ranges::any_of(status->counters, [](const CounterView& counter) {
+             return counter.name == "apply_lag_ms" && counter.value > 1000;
+           });
+  }
+
   /// Every shard is served, and by other nodes than this one.
   bool ServedWithout(Client& client, std::uint32_t node) {
     std::vector<bool> served(16);
@@ -183,12 +190,7 @@ TEST_F(FaultyDisk, ThatStallsUnderTheDataHandsItsShardsOver) {
   Break(victim, "data/", 0);
   ASSERT_NO_FATAL_FAILURE(OverfillMemtables(client));
   EXPECT_TRUE(Eventually(seconds(20), [&] { return ServedWithout(client, victim); }));
-  EXPECT_TRUE(Eventually(seconds(20), [&] {
-    const auto status = client.NodeStatus(victim);
-    return status.ok() && std::ranges::any_of(status->counters, [](const CounterView& counter) {
-             return counter.name == "apply_lag_ms" && counter.value > 1000;
-           });
-  }));
+  EXPECT_TRUE(Eventually(seconds(20), [&] { return AppliesStandStill(client, victim); }));
   Mend();
   EXPECT_TRUE(Eventually(seconds(60), [&] { return !ServedWithout(client, victim); }));
   StopWriters();
@@ -204,15 +206,21 @@ TEST_F(FaultyDisk, ThatStallsUnderTheDataAndScansStillShowsItsFigures) {
   ASSERT_TRUE(Eventually(seconds(60), [this] { return CaughtUp(); }));
   Client client = cluster_.Connect(seconds(20));
   StartWriters(4, seconds(120));
-  Break(1, "data/", 0);
-  ASSERT_NO_FATAL_FAILURE(OverfillMemtables(client));
   int refused = 0;
-  // Only those wait whose shard has an apply that does.
-  for (std::uint32_t scan = 0; scan < 5 * 16; ++scan) {
-    const auto page = client.ScanAll(
-        ScanAllPosition(scan % 16, 16),
-        {.timeout = milliseconds(200), .consistency = Consistency::kAnyReplica, .node = 1});
-    refused += page.status().code() == Code::kOverloaded ? 1 : 0;
+  // A scan waits only where the apply that stands still has small writes before it. In one stall
+  // of ten, none has.
+  for (int stall = 0; stall < 8 && refused == 0; ++stall) {
+    Mend();
+    ASSERT_TRUE(Eventually(seconds(60), [&] { return !AppliesStandStill(client, 1); }));
+    Break(1, "data/", 0);
+    ASSERT_NO_FATAL_FAILURE(OverfillMemtables(client));
+    ASSERT_TRUE(Eventually(seconds(20), [&] { return AppliesStandStill(client, 1); }));
+    for (std::uint32_t scan = 0; scan < 5 * 16; ++scan) {
+      const auto page = client.ScanAll(
+          ScanAllPosition(scan % 16, 16),
+          {.timeout = milliseconds(200), .consistency = Consistency::kAnyReplica, .node = 1});
+      refused += page.status().code() == Code::kOverloaded ? 1 : 0;
+    }
   }
   EXPECT_GT(refused, 0);
   EXPECT_THAT(net::HttpGet(port, "/readyz"), HasSubstr("HTTP/1.1 "));
