@@ -278,7 +278,10 @@ void Raft::AdvanceCommit(MonotonicTime now) {
     MaintainMembers(now);
     if (role_ != Role::kPrimary) return;
   }
-  if (replicated_to_all_ < commit_) replicated_to_all_ = std::max(replicated_to_all_, HeldByAll());
+  if (replicated_to_all_ >= commit_) return;
+  const LogIndex held = HeldByAll();
+  replicated_to_all_ = std::max(replicated_to_all_, held);
+  log_.EvictThrough(std::min(applied_, held));  // No further apply may come to do it.
 }
 
 LogIndex Raft::HeldByAll() const {

@@ -51,6 +51,7 @@ void HotKeys::Decay(double factor) {
   weight_ *= factor;
   if (weight_ > kForgottenWeight) return;
   counters_.clear();
+  counters_.shrink_to_fit();
   weight_ = 0;
 }
 

@@ -10,6 +10,8 @@ constexpr Duration kFoldEvery = std::chrono::milliseconds(100);
 constexpr std::size_t kHotKeysShown = 10;
 /// A key of fewer samples, decayed, may have been asked for once and never again.
 constexpr double kSamplesMin = 3;
+/// Samples that weigh less together will never count beside a new one.
+constexpr double kSamplesKeptMin = 0.01;
 
 /// What is left of a weight after so long.
 double Decayed(Duration passed, Duration time_constant) {
@@ -80,9 +82,14 @@ double LoadMeter::PerSecond(MonotonicTime now) const {
          std::chrono::duration<double>(kLoadTimeConstant).count();
 }
 
+double LoadMeter::SamplesAt(MonotonicTime now) const {
+  return hot_keys_.weight() * Decayed(std::max(now, seen_at_) - seen_at_, kHotKeysTimeConstant);
+}
+
 std::uint64_t LoadMeter::NanosecondsPerSecond(MonotonicTime now) {
   if (seen_at_ == kNever) return 0;
   Fold();
+  if (SamplesAt(now) < kSamplesKeptMin) hot_keys_.Decay(0);
   return static_cast<std::uint64_t>((weights_[kLoopNs] + weights_[kPoolNs]) * PerSecond(now));
 }
 
@@ -103,8 +110,7 @@ void LoadMeter::Fill(proto::ReplicaLoad* load, MonotonicTime now, std::size_t* h
   load->set_loop_ns_per_second(weights_[kLoopNs] * per_second);
   load->set_pool_ns_per_second(weights_[kPoolNs] * per_second);
   // Once no sample weighs anything, nothing is hot.
-  const Duration since = std::max(now, seen_at_) - seen_at_;
-  if (hot_keys_.weight() * Decayed(since, kHotKeysTimeConstant) < 1) return;
+  if (SamplesAt(now) < 1) return;
   for (const HotKeys::Share& hot : hot_keys_.Hottest(kHotKeysShown)) {
     if (hot.share * hot_keys_.weight() < kSamplesMin) break;
     if (hot.key.size() > *hot_key_bytes) break;

@@ -44,11 +44,13 @@ class LoadMeter {
   void SpentOnLoop(Duration time, MonotonicTime now) { Spend(kLoopNs, time, now); }
   void SpentInPool(Duration time, MonotonicTime now) { Spend(kPoolNs, time, now); }
 
-  /// Of loop and pool, in a second: a mean, as Fill has it.
+  /// Of loop and pool, in a second: a mean, as Fill has it. Each report of the node asks, so
+  /// this also frees the hot keys of a replica that has long been idle.
   std::uint64_t NanosecondsPerSecond(MonotonicTime now);
 
   /// `hot_key_bytes`: so many bytes of keys may be added; what is taken is subtracted.
   void Fill(proto::ReplicaLoad* load, MonotonicTime now, std::size_t* hot_key_bytes);
+  [[nodiscard]] const HotKeys& hot_keys() const { return hot_keys_; }
 
  private:
   enum Figure : std::uint8_t { kReads, kWrites, kBytesIn, kBytesOut, kLoopNs, kPoolNs, kFigures };
@@ -57,6 +59,8 @@ class LoadMeter {
   void Fold();
   /// What the weights are to be multiplied with.
   [[nodiscard]] double PerSecond(MonotonicTime now) const;
+  /// What the samples of shard keys weigh by now. After Fold.
+  [[nodiscard]] double SamplesAt(MonotonicTime now) const;
 
   std::array<std::uint64_t, kFigures> totals_{};
   /// When something was last counted: what was counted since the last fold weighs from then on.

@@ -39,6 +39,11 @@ std::size_t WeightOf(const Session& session) {
   return WeightOf(session.outcomes.begin(), session.outcomes.end());
 }
 
+/// More than `span_us`. The times come from entries, so a sum could overflow.
+bool HasPassed(std::uint64_t span_us, SessionTime since, SessionTime now) {
+  return now > since && now - since > span_us;
+}
+
 }  // namespace
 
 std::string EncodeSession(const Session& session) {
@@ -179,7 +184,7 @@ void Sessions::Evict(SessionId spared, SessionTime now) {
   for (const auto& [id, standing] : standings_) {
     const Session& session = *Find(id);
     if (session.outcomes.empty()) continue;
-    if (session.last_used + kAbandonedAfterUs < now) {
+    if (HasPassed(kAbandonedAfterUs, session.last_used, now)) {
       abandoned.push_back(id);
       continue;
     }
@@ -211,7 +216,7 @@ void Sessions::Forget(SessionId id) {
 void Sessions::Expire(SessionTime now, Leaves leaves, SessionId newest) {
   while (true) {
     const LastUse longest = LongestUnused();
-    if (longest.first + kSessionLifetimeUs < now) {
+    if (HasPassed(kSessionLifetimeUs, longest.first, now)) {
       Forget(longest.second);
       continue;
     }
@@ -255,7 +260,7 @@ std::optional<SessionId> Sessions::FirstOfLargestOwner(SessionId passed_over,
 
 std::optional<SessionId> Sessions::FirstAfterGrace(SessionId newest, SessionTime now) {
   const auto is_past_grace = [&](SessionId id) {
-    return Find(id)->last_used + kSessionGraceUs < now;
+    return HasPassed(kSessionGraceUs, Find(id)->last_used, now);
   };
   const std::optional<SessionId> first = FirstOfLargestOwner(newest);
   if (!first || is_past_grace(*first)) return first;
@@ -263,7 +268,7 @@ std::optional<SessionId> Sessions::FirstAfterGrace(SessionId newest, SessionTime
   // to replica. But they come after `first`, so none is past its grace.
   const std::optional<SessionId> written = FirstOfLargestOwner(newest, /*must_have_written=*/true);
   if (written && is_past_grace(*written)) return written;
-  return LongestUnused().first + kAbandonedAfterUs < now ? std::nullopt : first;
+  return HasPassed(kAbandonedAfterUs, LongestUnused().first, now) ? std::nullopt : first;
 }
 
 void Sessions::SetStanding(SessionId id, const std::optional<Standing>& standing) {
@@ -323,6 +328,7 @@ void Sessions::Commit() {
   staged_.clear();
   outcome_bytes_ = staged_outcome_bytes_;
   before_.clear();
+  before_.shrink_to_fit();  // Most commits need none, and one may need thousands.
 }
 
 std::vector<storage::Mutation> Sessions::Unwritten() const {

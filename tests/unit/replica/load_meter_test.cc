@@ -156,5 +156,14 @@ TEST(Replica, CountsWhatItServesAndNotWhatItRefuses) {
   EXPECT_LT(status().reads_per_second(), 1e-9);
 }
 
+TEST(LoadMeter, AnIdleReplicaKeepsNoHotKeys) {
+  LoadMeter meter(1);
+  const MonotonicTime end = ReadFor(&meter, kMeterStart, 1s, 1000);
+  meter.NanosecondsPerSecond(end + 1min);
+  EXPECT_EQ(meter.hot_keys().Hottest(1).size(), 1U);
+  meter.NanosecondsPerSecond(end + 10min);
+  EXPECT_TRUE(meter.hot_keys().Hottest(1).empty());
+}
+
 }  // namespace
 }  // namespace ringfort::replica

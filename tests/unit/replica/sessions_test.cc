@@ -329,6 +329,12 @@ TEST(Sessions, TheOrderFollowsFromTheTableAlone) {
   ExpectSameOrder(Leaves::kAfterGrace, kSessionGraceUs / 11'000);  // They leave at about that age.
 }
 
+TEST(Sessions, TheLatestTimeThatAnEntryCanClaimEndsNoNewSession) {
+  Sessions sessions;
+  sessions.Open(SessionId(1), SessionTime(UINT64_MAX), Leaves::kNeverWrote);
+  EXPECT_NE(sessions.Find(SessionId(1)), nullptr);
+}
+
 TEST(Sessions, WhoWroteExpiresAllTheSame) {
   Sessions sessions;
   sessions.Open(SessionId(1), SessionTime(1), Leaves::kNeverWrote);
