@@ -392,7 +392,7 @@ void Replicas::CutVoidLog(ShardId shard) {
   const auto cut = [this, shard, generation = left->generation, end] {
     const Status status =
         replica::ApplyAndCutLog({shard, generation}, end, services_->log, services_->shards);
-    if (!status.ok()) {
+    if (!status.ok() && status.code() != Code::kCancelled) {
       services_->log_line("shard " + std::to_string(shard.value()) +
                           ": the log of its void copy cannot be cut: " + status.message());
     }

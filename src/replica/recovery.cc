@@ -32,11 +32,13 @@ Status CopyData(storage::ShardStore* store, storage::ShardStore::Name from,
 }
 
 Status ApplyRest(const RecoverySource& source, storage::LogStore* log,
+                 const storage::ShardStore& store,
                  const std::shared_ptr<storage::ShardData>& data) {
   auto loaded = StateMachine::Load(data);
   if (!loaded.ok()) return loaded.status();
   StateMachine& machine = **loaded;
   while (machine.applied().index < source.last) {
+    if (Status status = store.CheckNotClosing(); !status.ok()) return status;
     auto entries =
         log->Read(source.name.shard, machine.applied().index + 1, source.last, kApplyBytes);
     if (!entries.ok()) return entries.status();
@@ -74,7 +76,7 @@ Status Make(const RecoverySource& source, storage::ShardStore::Name to, const ra
   if (Status status = CopyData(store, source.name, to); !status.ok()) return status;
   auto data = store->Open(to);
   if (!data.ok()) return data.status();
-  Status status = ApplyRest(source, log, *data);
+  Status status = ApplyRest(source, log, *store, *data);
   (*data)->Attach(nullptr);  // Its sessions are to go with the others.
   if (status.ok()) status = DropSessions(data->get());
   if (status.ok()) status = (*data)->Apply({}, {base.index, base.term}, /*may_wait=*/true);
@@ -109,7 +111,7 @@ Status ApplyAndCutLog(storage::ShardStore::Name name, const raft::LogBase& end,
   if (!data.ok()) return data.status();
   Status status = (*data)->damage();
   if (status.ok()) status = log->Sync();
-  if (status.ok()) status = ApplyRest({name, end.index}, log, *data);
+  if (status.ok()) status = ApplyRest({name, end.index}, log, *store, *data);
   if (status.ok()) status = (*data)->Flush();
   if (!status.ok()) return status;
   log->TruncatePrefix(name.shard, end.index, end.term, end.members);

@@ -19,7 +19,8 @@ struct RecoverySource {
 /// source's, with every entry of its log applied, committed or not, and without sessions, so that
 /// nobody takes an old outcome for that of a write of now. The source is left as it is; a replica
 /// may go on using it. On an error there is no `to`, but after a crash perhaps one that no log
-/// names. kDiskFull; kCorruption: the source cannot be read. Not on a loop.
+/// names. kDiskFull; kCorruption: the source cannot be read; kCancelled: the node is stopping. Not
+/// on a loop.
 Status MakeRecoveredData(const RecoverySource& source, storage::ShardStore::Name to,
                          const raft::LogBase& base, storage::LogStore* log,
                          storage::ShardStore* store);
@@ -27,7 +28,7 @@ Status MakeRecoveredData(const RecoverySource& source, storage::ShardStore::Name
 /// Applies a copy's log up to `end` to its own data, committed or not, durably, and then cuts the
 /// log there. MakeRecoveredData makes the same of the copy afterwards. Only for one that never runs
 /// again, and that nobody else uses meanwhile. After an error the log is as it was; kCorruption:
-/// the data are damaged. Not on a loop.
+/// the data are damaged; kCancelled: the node is stopping. Not on a loop.
 Status ApplyAndCutLog(storage::ShardStore::Name name, const raft::LogBase& end,
                       storage::LogStore* log, storage::ShardStore* store);
 

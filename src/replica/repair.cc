@@ -33,14 +33,15 @@ struct Replica::Repair {
   Status log_status;
   Status status;
 
-  void Run(storage::LogStore* log, ShardId shard) {
-    status = Apply(log, shard);
+  void Run(storage::LogStore* log, const storage::ShardStore& store, ShardId shard) {
+    status = Apply(log, store, shard);
     if (status.ok()) status = import->data->Flush();
     if (status.ok()) status = ReadAbove(log, shard);
   }
-  Status Apply(storage::LogStore* log, ShardId shard) {
+  Status Apply(storage::LogStore* log, const storage::ShardStore& store, ShardId shard) {
     StateMachine& machine = *import->machine;
     while (machine.applied().index < committed) {
+      if (Status open = store.CheckNotClosing(); !open.ok()) return open;
       const auto entries = log->Read(shard, machine.applied().index + 1, committed, kPieceBytes);
       if (!entries.ok()) return log_status = entries.status();
       const auto applied = machine.Apply(*entries, /*may_wait=*/true);
@@ -75,7 +76,7 @@ void Replica::StartRepair() {
   repair->import = import_;
   repair->committed = raft_.applicable();
   repair->end = raft_.durable();
-  InPool([repair, log = log_, shard = shard_] { repair->Run(log, shard); },
+  InPool([repair, log = log_, store = store_, shard = shard_] { repair->Run(log, *store, shard); },
          [this, self = shared_from_this(), repair] {
            repairs_in_pool_ = false;
            if (!stopped_) FinishRepair(repair);

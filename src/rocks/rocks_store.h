@@ -100,6 +100,7 @@ class RocksStore : public storage::ShardStore {
   /// WriteFailureHooks::on_closed_while_full instead of waiting, and exports and imports end with
   /// kCancelled. Before anybody waits for those who flush it. Thread-safe.
   void EndWaiting();
+  [[nodiscard]] bool is_closing() const override { return closing_; }
   /// Does now what the destructor would: flushes all maps for which there is room. Whether that
   /// was all of them, and in time. Once, after EndWaiting, when nobody else uses the store.
   bool FlushBeforeClose();

@@ -433,6 +433,7 @@ Status MemoryShardStore::Adopt(Name name, RawMap map) {
 }
 
 void MemoryShardStore::Crash() {
+  closing_ = false;
   const std::lock_guard lock(mutex_);
   CheckNothingIsHeld();
   for (const auto& [name, data] : data_) data->Forget();

@@ -48,6 +48,7 @@ class MemoryShardStore : public storage::ShardStore {
   Result<std::shared_ptr<storage::Snapshot>> Export(Name name) override;
   Result<std::unique_ptr<storage::Import>> BeginImport(
       Name name, storage::Applied applied, std::vector<storage::SnapshotFile> files) override;
+  [[nodiscard]] bool is_closing() const override { return closing_; }
 
   /// Everything that the map of this name, which exists, holds, as one number.
   [[nodiscard]] std::uint64_t HashOf(Name name) const;
@@ -59,6 +60,8 @@ class MemoryShardStore : public storage::ShardStore {
   /// While it is stalled, each Apply that may not wait answers kOverloaded. Those that may wait are
   /// for the caller to hold up.
   void SetStalled(bool stalled) { stalled_ = stalled; }
+  /// Until Crash.
+  void SetClosing() { closing_ = true; }
 
   /// Whether MarkDamaged was called for the map of this name, which exists.
   [[nodiscard]] bool IsMarked(Name name) const;
@@ -84,6 +87,7 @@ class MemoryShardStore : public storage::ShardStore {
   Random random_{0};  // Guarded by mutex_.
   const ShardStoreWhims whims_{};
   const OnApply on_apply_{};
+  std::atomic<bool> closing_{false};
   std::atomic<bool> stalled_{false};
   std::map<Name, std::shared_ptr<MemoryShardData>> data_;   // Guarded by mutex_.
   std::map<Name, std::weak_ptr<storage::ShardData>> open_;  // Guarded by mutex_.

@@ -269,6 +269,14 @@ class ShardStore {
   /// reserve. Not on a loop.
   virtual Result<std::unique_ptr<Import>> BeginImport(Name name, Applied applied,
                                                       std::vector<SnapshotFile> files) = 0;
+
+  /// The node is stopping, and waits for all who use the store. Never goes back.
+  [[nodiscard]] virtual bool is_closing() const = 0;
+  /// For long work, between two of its pieces. kCancelled: it is to end.
+  Status CheckNotClosing() const {
+    if (!is_closing()) return Status::Ok();
+    return {Code::kCancelled, "the node is stopping (try again once it is back)"};
+  }
 };
 
 }  // namespace ringfort::storage

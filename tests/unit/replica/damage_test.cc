@@ -321,6 +321,17 @@ TEST_F(RepairedFollower, KeepsEveryEntryAboveTheSnapshotAndItsCommit) {
   EXPECT_TRUE(follower_.repair_slots.Take() != nullptr) << "the next copy has its turn";
 }
 
+TEST_F(RepairedFollower, AStopEndsTheReplayAndLeavesTheLog) {
+  MeetDamage();
+  for (std::uint64_t i = 5; i <= 7; ++i) Write(i);
+  follower_.SetStoreClosing();
+  SendSnapshot(5);
+  PassAndSettle();
+  EXPECT_TRUE(Core().damaged());
+  EXPECT_FALSE(follower_.failed());
+  EXPECT_EQ(OnDisk().entries.size(), 7U);
+}
+
 TEST_F(RepairedFollower, WhatASumFindsInReplacedDataIsNoDamageOfTheNew) {
   follower_.DamageData();
   Append(3, {EntryOf(LogIndex(4), Verify())});

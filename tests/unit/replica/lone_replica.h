@@ -98,6 +98,7 @@ class LoneReplica final : public Host {
   [[nodiscard]] bool IsMarkedDamaged() const {
     return store_.IsMarked({replica_->shard(), replica_->generation()});
   }
+  void SetStoreClosing() { store_.SetClosing(); }
 
   /// Submits a request. The answer is filled in when it comes.
   std::shared_ptr<Answer> Ask(proto::Request request, Duration timeout = std::chrono::hours(1),

@@ -140,5 +140,15 @@ TEST_F(RecoveredData, AFailureLeavesNothingBehind) {
   EXPECT_THAT(store_.List(), ElementsAre(kOld));
 }
 
+TEST_F(RecoveredData, AStopEndsTheReplayAndLeavesTheLog) {
+  store_.SetClosing();
+  EXPECT_EQ(Make(4).code(), Code::kCancelled);
+  EXPECT_THAT(store_.List(), ElementsAre(kOld));
+  machine_.reset();
+  const raft::LogBase end{LogIndex(4), Term(1), {}};
+  EXPECT_EQ(ApplyAndCutLog(kOld, end, &log_, &store_).code(), Code::kCancelled);
+  EXPECT_TRUE(log_.Read(kRecovered, LogIndex(1), end.index, 0).ok());
+}
+
 }  // namespace
 }  // namespace ringfort::replica
