@@ -342,6 +342,9 @@ TEST(Findings, ReplicasSuspectOrQuarantined) {
   Sample sample;
   sample.reports[1].status->replicas[0].suspect = true;
   ExpectOne(sample, Severity::kWarning, "node 2 is suspect of its replica of shard 0", "crash");
+  sample.reports[1].status->meta_replica.emplace().suspect = true;
+  ExpectOne(sample, Severity::kWarning, "node 2 is suspect of its replica of shards 0, meta",
+            "crash");
   Sample damaged;
   damaged.reports[0].status->counters = {{"replicas_quarantined", 2}, {"requests", 9}};
   ExpectOne(damaged, Severity::kWarning, "node 1 has quarantined 2 replicas", "lost something");

@@ -226,6 +226,7 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool a
     AddStuck(name, replica, std::to_string(replica.shard), findings);
   }
   if (report.status->meta_replica) {
+    if (report.status->meta_replica->suspect) suspect.emplace_back("meta");
     AddDamaged(name, *report.status->meta_replica, "meta", findings);
     AddStuck(name, *report.status->meta_replica, "meta", findings);
   }
