@@ -30,4 +30,10 @@ constexpr MonotonicTime NextMultiple(MonotonicTime now, Duration step) {
   return now + step - now.time_since_epoch() % step;
 }
 
+/// `pause` after `now`, or up to 50 ms less: together with the heartbeats, as they are by default.
+constexpr MonotonicTime WithHeartbeatAfter(MonotonicTime now, Duration pause) {
+  constexpr Duration kStep = std::chrono::milliseconds(50);
+  return pause < 2 * kStep ? now + pause : NextMultiple(now + pause - kStep, kStep);
+}
+
 }  // namespace ringfort

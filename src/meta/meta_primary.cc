@@ -94,8 +94,9 @@ void MetaPrimary::Tick() {
   }
   const bool idle = state_ != nullptr && steps_.orders.empty() && !steps_.next &&
                     state_->map.moves.empty() && AllAreHeard() && !SomebodyJoins();
+  const MonotonicTime end = services_.control->Now();
   services_.control->RunAt(
-      services_.control->Now() + (idle ? options_.idle_interval : options_.interval),
+      idle ? WithHeartbeatAfter(end, options_.idle_interval) : end + options_.interval,
       [this] { Tick(); });
 }
 

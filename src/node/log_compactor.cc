@@ -52,7 +52,9 @@ void LogCompactor::Look() {
   RenewRewrites(usage);
   const Duration pause =
       bytes > options_.log_bytes_max ? options_.interval / kRoundsPerFlush : options_.interval;
-  auto again = [this, pause] { control_->RunAt(control_->Now() + pause, [this] { Look(); }); };
+  auto again = [this, pause] {
+    control_->RunAt(WithHeartbeatAfter(control_->Now(), pause), [this] { Look(); });
+  };
   if (!IsRoundDue(bytes)) {
     again();
     return;

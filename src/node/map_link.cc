@@ -107,7 +107,7 @@ void MapLink::AskAll() {
 // came meanwhile: their shards do not wait for the meta group.
 void MapLink::AskAround() {
   if (stopped_) return;
-  services_->loops.front()->RunAt(Now() + kAskPause, [this] { AskAround(); });
+  services_->loops.front()->RunAt(WithHeartbeatAfter(Now(), kAskPause), [this] { AskAround(); });
   const MapHolder::Map map = map_.Get();
   const std::vector<ring::NodeInfo>& nodes = map->nodes;
   if (HasMoved() || !peers_->moved().Missing(*map).empty()) {

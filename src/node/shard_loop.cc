@@ -335,6 +335,7 @@ void ShardLoop::Seed(NodeId from, proto::SnapshotMessage message) {
   if (stopped_) return;
   std::unique_ptr<replica::Seeding>& seeding = seedings_[ShardId(message.shard())];
   if (seeding == nullptr) seeding = services_.make_seeding(ShardId(message.shard()), this);
+  receiving_.emplace(ShardId(message.shard()), seeding.get());
   seeding->Receive(from, std::move(message));
 }
 

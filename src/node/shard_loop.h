@@ -407,6 +407,8 @@ class ShardLoop final : public replica::Host {
   std::map<NodeId, Peer> peers_;
   /// Of the shards for which a replica was ever made here.
   std::map<ShardId, std::unique_ptr<replica::Seeding>> seedings_;
+  /// Those of them that may have a transfer in hand.
+  std::map<ShardId, replica::Seeding*> receiving_;
   std::set<NodeId> down_;
   MonotonicTime handed_over_at_ = kNever;
   StallWatch<std::uint64_t> store_watch_;

@@ -23,7 +23,8 @@ void ShardLoop::Watch() {
   LookAtStore(now);
   HandOverWhenFull(now);
   const MonotonicTime overdue_at = LookAtPeers(now);
-  for (const auto& [shard, seeding] : seedings_) seeding->Tick();
+  for (const auto& [shard, seeding] : receiving_) seeding->Tick();
+  std::erase_if(receiving_, [](const auto& one) { return one.second->idle(); });
   services_.loop->RunAt(
       std::min({NextMultiple(now, options_.watch_interval), stalled_at, overdue_at}),
       [this] { Watch(); });

@@ -42,6 +42,8 @@ class Seeding {
   /// What became of the seed: the primary is told.
   void OnMade(const Status& status) { receiver_.OnInstalled(status); }
   void Tick() { receiver_.Tick(Term()); }
+  /// It needs no Tick until the next Receive.
+  [[nodiscard]] bool idle() const { return receiver_.idle(); }
 
  private:
   SnapshotReceiver::Services Services();

@@ -1,7 +1,6 @@
 // What a node does again and again beside its work.
 #pragma once
 
-#include <chrono>
 #include <utility>
 
 #include "base/time.h"
@@ -23,8 +22,7 @@ class Chore {
 
  private:
   void Later() {
-    constexpr Duration kStep = std::chrono::milliseconds(50);  // Due together with the heartbeats.
-    loop_->RunAt(NextMultiple(loop_->Now() + pause_ - kStep, kStep), [this] {
+    loop_->RunAt(WithHeartbeatAfter(loop_->Now(), pause_), [this] {
       pool_->Post([this] {
         task_();
         Start();
