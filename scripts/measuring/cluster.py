@@ -83,6 +83,7 @@ class Cluster:
 
     def __init__(self, shards=64, nodes=3, programs=BIN, secure=False, flags="", first_port=7101, pin=False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="ringfort-measure-"))
+        self.shards = shards
         self.programs = programs
         self.flags = [*flags.split(), *os.environ.get("RINGFORT_NODE_FLAGS", "").split()]
         self.env = dict(os.environ, RINGFORT_CLUSTER_DIR=str(self.home / "cluster"), RINGFORT_BIN_DIR=str(programs),

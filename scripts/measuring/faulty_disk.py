@@ -58,3 +58,19 @@ class SlowDiskCluster(FaultyDiskCluster):
     def Bench(self, *words, **how):
         self.SetFault(READ_DELAY_US, 0 if "--phase=load" in words else self.read_us)
         return super().Bench(*words, **how)
+
+
+class SlowStartCluster(FaultyDiskCluster):
+    """Each read of a table takes 1 ms, from a start until the next writes. The log is read as fast as ever."""
+
+    def __init__(self, **setup):
+        super().__init__(flags="--page_cache_reads=false", **setup)
+
+    def Start(self, **env):
+        self.SetFault(READ_DELAY_US, 1000)
+        super().Start(**env)
+
+    def Bench(self, *words, **how):
+        if words[0] == "put" or "--phase=load" in words:
+            self.SetFault(READ_DELAY_US, 0)
+        return super().Bench(*words, **how)

@@ -1,12 +1,16 @@
 """How long three nodes with 1 GiB each take from their start until they serve."""
 
+import collections
 import random
 import time
 
-from .cluster import WINDOW_S, Cluster
+from .cluster import BIN, WARM_S, WINDOW_S, Cluster, Running
+from .faulty_disk import SlowStartCluster
 
-# Bytes of a value, and single puts after the load: more than a node leaves unflushed.
-DATA = {"large": (1024, 500_000), "small": (100, 2_000_000)}
+# `puts` are single ones, after the load: more than a node leaves unflushed.
+Data = collections.namedtuple("Data", "value_bytes puts shards make", defaults=(64, Cluster))
+DATA = {"large": Data(1024, 500_000), "small": Data(100, 2_000_000), "many-shards": Data(1024, 300_000, 1024),
+        "slow-disk": Data(1024, 500_000, 64, SlowStartCluster), "slow-disk-many-shards": Data(1024, 300_000, 1024, SlowStartCluster)}
 # Long enough for a node to flush early what the full load has left (decision 0056).
 LIGHT_RATE = 2000
 LIGHT_S = 150
@@ -17,17 +21,29 @@ def Start(cluster, programs, keys):
     start = time.monotonic()
     cluster.Start()
     elected = time.monotonic()
-    # So many random keys miss one of 64 shards less than once in 100,000 times.
-    cluster.BenchWithoutErrors("get", *keys, "--phase=run", "--outstanding=1024", "--warmup=1ms", "--seconds=100ms", "--timeout=2m")
+    # So many random keys miss one of 64 shards less than once in 100,000 times, one of 1,024 once in 8,000.
+    cluster.BenchWithoutErrors("get", *keys, "--phase=run", f"--outstanding={16 * cluster.shards}", "--warmup=1ms", "--seconds=100ms", "--timeout=2m")
     serving = time.monotonic()
     cluster.Ctl("status", "--wait=10m")  # The followers have replayed, too.
     return {"primaries_s": elected - start, "serving_s": serving - start, "healthy_s": time.monotonic() - start}
 
 
+def FullLoad(keys):
+    return "put", *keys, "--outstanding=1024", f"--seed={random.getrandbits(31)}"
+
+
 def Put(cluster, keys, puts):
-    """At full load."""
     while puts > 0:
-        puts -= cluster.Bench("put", *keys, "--outstanding=1024", "--seconds=1s", f"--seed={random.getrandbits(31)}")["answered"]
+        puts -= cluster.Bench(*FullLoad(keys), "--seconds=1s")["answered"]
+
+
+def KillUnderLoad(cluster, keys):
+    """Puts are under way, so the nodes' logs differ at their ends, and some may be torn."""
+    with Running([BIN / "ringfort-bench", *FullLoad(keys), "--seconds=1m"], env=cluster.env) as load:
+        time.sleep(WARM_S)
+        if load.poll() is not None:
+            raise ChildProcessError(f"the load has ended early (run it by hand: {load.args})")
+        cluster.KillAll()
 
 
 class FilledCluster(Cluster):
@@ -35,7 +51,7 @@ class FilledCluster(Cluster):
 
     def Load(self, kind, *words):
         super().Load(kind, *words)
-        Put(self, words, DATA["small"][1])
+        Put(self, words, DATA["small"].puts)
 
 
 def Fill(cluster, programs, keys, puts):
@@ -47,9 +63,9 @@ def Fill(cluster, programs, keys, puts):
 
 def Restarts(name, stores, rounds):
     """Yields how the nodes ended, the store, and the figures. All stores use the same data, so they need the same feature level."""
-    value_bytes, puts = DATA[name]
+    value_bytes, puts, shards, make = DATA[name]
     keys = f"--value_bytes={value_bytes}", f"--keys={(1 << 30) // value_bytes}"
-    with Cluster() as cluster:
+    with make(shards=shards) as cluster:
         cluster.Load("get", *keys)
         Put(cluster, keys, puts)
         for _ in range(rounds):
@@ -57,7 +73,7 @@ def Restarts(name, stores, rounds):
                 if cluster.env["RINGFORT_BIN_DIR"] != str(programs):
                     Fill(cluster, programs, keys, puts)
                 Put(cluster, keys, puts // 5)  # More than was flushed early meanwhile.
-                cluster.KillAll()
+                KillUnderLoad(cluster, keys)
                 yield "kill -9 at full load", store, Start(cluster, programs, keys)
         if name == "small":  # Many small entries take longest to replay.
             for store, programs in reversed(stores.items()):
