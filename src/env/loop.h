@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <utility>
@@ -26,6 +27,12 @@ class Executor {
   /// executor that is shared may let askers take turns: one who asks for much holds up none but
   /// himself. Tasks of one asker begin in order. Thread-safe.
   virtual void PostFor(const void* /*asker*/, Task task) { Post(std::move(task)); }
+  /// Calls `work` once with each number below `count`, in any order, and returns when all calls
+  /// have ended. The calling thread takes part, and the executor's other threads may. So one of its
+  /// own tasks may call this. Thread-safe.
+  virtual void ParallelFor(std::size_t count, const std::function<void(std::size_t)>& work) {
+    for (std::size_t i = 0; i < count; ++i) work(i);
+  }
 };
 
 /// An event loop: one thread for life, which must never block.

@@ -2,6 +2,8 @@
 #include "net/blocking_pool.h"
 
 #include <algorithm>
+#include <future>
+#include <memory>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -97,6 +99,27 @@ void BlockingPool::PostFor(const void* asker, env::Task task) {
     if (!MayBegin()) return;
   }
   changed_.notify_one();
+}
+
+void BlockingPool::ParallelFor(std::size_t count, const std::function<void(std::size_t)>& work) {
+  if (count == 0) return;
+  struct Calls {
+    std::atomic<std::size_t> begun{0};
+    std::atomic<std::size_t> ended{0};
+    std::promise<void> all_ended;
+  };
+  const auto calls = std::make_shared<Calls>();
+  const std::future<void> all_ended = calls->all_ended.get_future();
+  // A task that runs after the return gets no number, and so does not touch `work`.
+  const auto call_next = [calls, count, work = &work] {
+    const std::size_t number = calls->begun++;
+    if (number >= count) return;
+    (*work)(number);
+    if (++calls->ended == count) calls->all_ended.set_value();
+  };
+  for (std::size_t i = 1; i < count; ++i) PostFor(calls.get(), call_next);
+  while (calls->begun < count) call_next();
+  all_ended.wait();
 }
 
 PoolLoad BlockingPool::Load() const {

@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <thread>
 #include <unordered_map>
@@ -33,6 +34,8 @@ class BlockingPool final : public env::Executor {
 
   void Post(env::Task task) override { PostFor(nullptr, std::move(task)); }
   void PostFor(const void* asker, env::Task task) override;
+  /// Its calls are the tasks of one asker. After Stop the calling thread makes the rest.
+  void ParallelFor(std::size_t count, const std::function<void(std::size_t)>& work) override;
 
   /// Thread-safe. Its time grows with the askers that wait.
   [[nodiscard]] PoolLoad Load() const;

@@ -29,6 +29,7 @@ void Node::Begin(const proto::BootstrapRecord& record) {
   map_.Link();
   waiting_for_.Set("its replicas are being loaded (this takes a moment)");
   replicas_.Load(record, [this](const Status& status) {
+    if (stopped_ && status.code() == Code::kCancelled) return;
     if (!status.ok()) return services_.on_fatal(status);
     AwaitIntroductions();
   });

@@ -7,7 +7,7 @@
 namespace ringfort::node {
 
 // A peer that hears of this start takes it, or says at once that it is an old copy; who cannot be
-// reached now is not waited for longer than a promise lasts, for which this node is bound anyway.
+// reached now is not waited for longer than a promise lasts.
 // But for the one that has refused this directory before: it has to take it.
 void Node::RunOnceIntroduced() {
   if (running_ || stopped_ || old_copy_) return;

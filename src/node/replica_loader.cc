@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/disk_wait.h"
 #include "node/damage_watch.h"
 #include "node/new_beginning.h"
 #include "replica/lost_data.h"
@@ -19,6 +20,10 @@ bool IsRecovered(const storage::Recovery& recovery, ShardId shard) {
   return std::ranges::any_of(recovery.shards, [shard](const storage::RecoveredShard& recovered) {
     return recovered.shard == shard;
   });
+}
+
+Tombstone TombstoneOf(const storage::RecoveredShard& shard) {
+  return {MembersOf(shard).epoch, shard.hard_state.self};
 }
 
 }  // namespace
@@ -126,29 +131,35 @@ Result<ReplicaLoader::Loaded> ReplicaLoader::LoadAll(const proto::BootstrapRecor
         "it again");
   }
   Loaded loaded;
+  std::vector<const storage::RecoveredShard*> living;
   for (const storage::RecoveredShard& shard : recovery->shards) {
-    const Tombstone own{MembersOf(shard).epoch, shard.hard_state.self};
+    const Tombstone own = TombstoneOf(shard);
     if (shard.generation == storage::Generation()) {
       loaded.buried[shard.shard] = own;
-      continue;
-    }
-    if (const std::uint64_t epoch = epochs.Of(shard.shard); own.epoch < epoch) {
+    } else if (const std::uint64_t epoch = epochs.Of(shard.shard); own.epoch < epoch) {
       loaded.buried[shard.shard] = own;
       loaded.voids.emplace(shard.shard, LoadVoid(shard, epoch));
+    } else {
+      living.push_back(&shard);
+    }
+  }
+  // All are read before the first is made: a replica's election timer runs from its making.
+  std::vector<Result<State>> states = ReadStates(living);
+  for (std::size_t i = 0; i < living.size(); ++i) {
+    const storage::RecoveredShard& shard = *living[i];
+    Result<State>& state = states[i];
+    if (state.ok()) {
+      loaded.replicas.push_back(
+          Make(shard, random.Fork(), *std::move(state), options_->directory_locked_at));
       continue;
     }
-    auto replica = Load(shard, random.Fork());
-    if (replica.ok()) {
-      loaded.replicas.push_back(*std::move(replica));
-      continue;
-    }
-    if (replica.status().code() != Code::kCorruption) return replica.status();
+    if (state.status().code() != Code::kCorruption) return state.status();
     // One log that lost something does not take the others down: its primary hears that there is
     // no such replica, and makes another.
     ++loaded.quarantined;
-    loaded.buried[shard.shard] = own;
+    loaded.buried[shard.shard] = TombstoneOf(shard);
     services_->log_line("shard " + std::to_string(shard.shard.value()) +
-                        " is quarantined on this node: " + replica.status().message());
+                        " is quarantined on this node: " + state.status().message());
     // Its data are ahead of all its entries, and nobody else would cut them.
     const raft::Copy copy = CopyOf(shard, self_.node, self_.incarnation, epochs.Of(shard.shard));
     services_->log->TruncatePrefix(shard.shard, copy.last, copy.last_term, copy.members);
@@ -172,8 +183,28 @@ VoidReplica ReplicaLoader::LoadVoid(const storage::RecoveredShard& recovered, st
 
 Result<std::shared_ptr<replica::Replica>> ReplicaLoader::Load(
     const storage::RecoveredShard& recovered, Random random) {
+  Result<State> state = ReadState(recovered);
+  if (!state.ok()) return state.status();
+  return Make(recovered, random, *std::move(state), /*silent_since=*/kForever);
+}
+
+// Each takes a dozen reads of the disk, one after the other [log.parallel-load].
+std::vector<Result<ReplicaLoader::State>> ReplicaLoader::ReadStates(
+    const std::vector<const storage::RecoveredShard*>& shards) const {
+  std::vector<Result<State>> states;
+  std::generate_n(std::back_inserter(states), shards.size(), [] { return State(); });
+  services_->pool->ParallelFor(shards.size(), [&](std::size_t i) {
+    const DiskWait::ShortWork is_short;
+    const Status open = services_->shards->CheckNotClosing();
+    states[i] = open.ok() ? ReadState(*shards[i]) : open;
+  });
+  return states;
+}
+
+Result<ReplicaLoader::State> ReplicaLoader::ReadState(
+    const storage::RecoveredShard& recovered) const {
   auto data = services_->shards->Open({recovered.shard, recovered.generation});
-  if (!data.ok()) return LoadWithoutData(recovered, random, data.status());
+  if (!data.ok()) return LostState(recovered, data.status());
   const storage::Applied applied = (*data)->applied();
   const std::string misfit = "its data end at index " + std::to_string(applied.index.value()) +
                              ", its log has " + std::to_string(recovered.base.index.value()) +
@@ -183,40 +214,40 @@ Result<std::shared_ptr<replica::Replica>> ReplicaLoader::Load(
                   misfit + ": the log lost something (it is rebuilt from its peers)");
   }
   if (applied.index < recovered.base.index) {
-    return LoadWithoutData(recovered, random,
-                           Status(Code::kCorruption, misfit + ": the data lost something"));
+    return LostState(recovered, Status(Code::kCorruption, misfit + ": the data lost something"));
   }
   auto machine = replica::StateMachine::Load(*data);
   // Damage is believed of a read that fails twice.
   if (machine.status().code() == Code::kCorruption) machine = replica::StateMachine::Load(*data);
-  if (!machine.ok()) return LoadWithoutData(recovered, random, machine.status());
-  return Make(recovered, random, *data, *std::move(machine));
+  if (!machine.ok()) return LostState(recovered, machine.status());
+  return State{*data, *std::move(machine)};
 }
 
-Result<std::shared_ptr<replica::Replica>> ReplicaLoader::LoadWithoutData(
-    const storage::RecoveredShard& recovered, Random random, const Status& why) {
+Result<ReplicaLoader::State> ReplicaLoader::LostState(const storage::RecoveredShard& recovered,
+                                                      const Status& why) {
   if (why.code() != Code::kCorruption && why.code() != Code::kNotFound) return why;
   const std::string name = "shard " + std::to_string(recovered.shard.value());
   auto lost = std::make_shared<replica::LostData>(
       Status(Code::kCorruption, name + ": " + why.message()),
       storage::Applied{recovered.base.index, recovered.base.term});
-  return Make(recovered, random, std::move(lost), nullptr);
+  return State{std::move(lost), nullptr};
 }
 
-std::shared_ptr<replica::Replica> ReplicaLoader::Make(
-    const storage::RecoveredShard& recovered, Random random,
-    std::shared_ptr<storage::ShardData> data, std::unique_ptr<replica::StateMachine> machine) {
+std::shared_ptr<replica::Replica> ReplicaLoader::Make(const storage::RecoveredShard& recovered,
+                                                      Random random, State state,
+                                                      MonotonicTime silent_since) {
   raft::Restored restored;
   restored.hard_state = recovered.hard_state;
   restored.base = recovered.base;
   restored.last = recovered.last;
   restored.terms = recovered.terms;
   restored.members_entries = recovered.members_entries;
-  restored.applied = data->applied().index;
+  restored.applied = state.data->applied().index;
+  restored.silent_since = silent_since;
   return std::make_shared<replica::Replica>(
       options_->replica, recovered.shard, recovered.hard_state.self, recovered.generation,
-      std::move(restored), std::move(data), std::move(machine), services_->log, services_->shards,
-      &loops_->CellOf(recovered.shard), &loops_->Of(recovered.shard), random);
+      std::move(restored), std::move(state.data), std::move(state.machine), services_->log,
+      services_->shards, &loops_->CellOf(recovered.shard), &loops_->Of(recovered.shard), random);
 }
 
 }  // namespace ringfort::node

@@ -55,7 +55,7 @@ class ReplicaLoader {
   };
   /// All that the directory has. The first time of all it makes the replicas that the cluster's
   /// record gives this directory: only one that the record names gets voters [identity.unlisted].
-  /// `recovery` is what the log had, and gets what is made.
+  /// `recovery` is what the log had, and gets what is made. kCancelled: the node is stopping.
   Result<Loaded> LoadAll(const proto::BootstrapRecord& record, const proto::Identity& identity,
                          const ShardEpochs& epochs, storage::Recovery* recovery, Random random);
   /// One. kCorruption: its log lost something. With damaged data it has its log only.
@@ -75,11 +75,20 @@ class ReplicaLoader {
   Status DropUnnamed(const proto::Identity& identity, const storage::Recovery& recovery);
   /// Of an epoch that is over: it does not run.
   VoidReplica LoadVoid(const storage::RecoveredShard& recovered, std::uint64_t epoch);
-  Result<std::shared_ptr<replica::Replica>> LoadWithoutData(
-      const storage::RecoveredShard& recovered, Random random, const Status& why);
+
+  /// What the store has of a replica. Damaged data have no machine.
+  struct State {
+    std::shared_ptr<storage::ShardData> data;
+    std::unique_ptr<replica::StateMachine> machine;
+  };
+  /// Thread-safe for different shards. Errors as of Load.
+  [[nodiscard]] Result<State> ReadState(const storage::RecoveredShard& recovered) const;
+  static Result<State> LostState(const storage::RecoveredShard& recovered, const Status& why);
+  /// Side by side; in the order of `shards`.
+  [[nodiscard]] std::vector<Result<State>> ReadStates(
+      const std::vector<const storage::RecoveredShard*>& shards) const;
   std::shared_ptr<replica::Replica> Make(const storage::RecoveredShard& recovered, Random random,
-                                         std::shared_ptr<storage::ShardData> data,
-                                         std::unique_ptr<replica::StateMachine> machine);
+                                         State state, MonotonicTime silent_since);
 
   const NodeOptions* const options_;
   const NodeServices* const services_;

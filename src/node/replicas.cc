@@ -109,6 +109,14 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
 
 // Coming up.
 
+void Replicas::TakeRecovery() {
+  recovery_ = services_->log->TakeRecovery();
+  if (!recovery_.suspect) return;
+  services_->log_line(
+      "its log ends in a torn write, as it may after a crash: until a replica has caught up, its "
+      "vote counts only where all voters agree (keep the other nodes running, or start them)");
+}
+
 void Replicas::Begin(const ring::ClusterMap& map) {
   loops_.MakeCells(map.shards());
   epochs_.Begin(map);

@@ -58,7 +58,7 @@ class Replicas {
   // Coming up.
 
   /// What the log had at this start.
-  void TakeRecovery() { recovery_ = services_->log->TakeRecovery(); }
+  void TakeRecovery();
   /// In a cluster with that map, which is the one that the node knows.
   void Begin(const ring::ClusterMap& map);
   /// Loads all that the directory has, and calls `then`: Run follows, or the node ends.

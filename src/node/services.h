@@ -41,6 +41,9 @@ struct NodeOptions {
   FeatureLevel knows = features::kNewest;
   /// What its transport asks of peers.
   auth::Protection protection = auth::Protection::kNone;
+  /// By the loops' clock. Since then no other process has used the data directory
+  /// [lease.new-replica]. kForever: not known.
+  MonotonicTime directory_locked_at = kForever;
 };
 
 struct NodeServices {

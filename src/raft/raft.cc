@@ -32,9 +32,11 @@ Raft::Raft(Options options, ReplicaId self, Restored restored, Random random, Mo
       durable_(restored.last),
       last_at_start_(restored.last),
       replicated_to_all_(log_.base().index),
-      lockout_(now + options.longest_promise) {
+      lockout_(std::min(now, restored.silent_since) + options.longest_promise) {
   RF_CHECK(applied_ >= log_.base().index && applied_ <= log_.last_index());
-  if (suspect()) following_.sure_from = now + 2 * options_.election_timeout;
+  if (suspect()) {
+    following_.sure_from = std::min(now, restored.silent_since) + 2 * options_.election_timeout;
+  }
   // The preferred primary tries first; the others leave it time.
   campaign_.next_at = now + RankPause(std::chrono::milliseconds(100));
 }

@@ -89,11 +89,14 @@ struct Restored {
   std::vector<Entry> members_entries;
   /// The applied mark of the state machine: everything up to it is committed. Within base..last.
   LogIndex applied;
+  /// It has given no promise and no vote since this time. kForever: not known.
+  MonotonicTime silent_since = kForever;
 };
 
 class Raft {
  public:
-  /// A replica object just made counts as bound for the longest promise [lease.new-replica].
+  /// Its lockout [lease.new-replica], and the wait of a suspect one [log.trusted-again], count from
+  /// `now`, or from an earlier Restored::silent_since.
   Raft(Options options, ReplicaId self, Restored restored, Random random, MonotonicTime now);
 
   // What happened.

@@ -15,14 +15,14 @@ constexpr Duration kYieldPause = std::chrono::milliseconds(40);
 
 }  // namespace
 
-bool ReplaySpread::IsPreferred() const {
+bool ReplaySpread::IsPreferred(ReplicaId id) const {
   const auto& voters = raft_->members().voters;
-  return !voters.empty() && voters.front().id == raft_->self();
+  return !voters.empty() && voters.front().id == id;
 }
 
 bool ReplaySpread::ExpectsToLead() const {
   if (raft_->role() == raft::Role::kPrimary || raft_->role() == raft::Role::kCandidate) return true;
-  return IsPreferred() && !knew_primary_ && !was_refused_;
+  return IsPreferred(raft_->self()) && !knew_primary_ && !was_refused_;
 }
 
 void ReplaySpread::Publish(bool is_stopped) {
@@ -34,8 +34,16 @@ void ReplaySpread::Publish(bool is_stopped) {
   }
 }
 
+void ReplaySpread::OnVoteRequest(ReplicaId from, const raft::VoteRequest& request) {
+  if (!IsPreferred(from)) return;
+  preferred_is_behind_ = !raft_->log().IsUpToDate(request.last_index, request.last_term);
+}
+
 std::optional<MonotonicTime> ReplaySpread::Yield(const raft::Message& message, MonotonicTime now,
                                                  Random* random) {
+  if (const auto* request = std::get_if<raft::VoteRequest>(&message.body)) {
+    OnVoteRequest(message.from, *request);
+  }
   if (raft_->role() != raft::Role::kPreCandidate || !raft_->HasLongReplay()) return std::nullopt;
   const auto* reply = std::get_if<raft::VoteReply>(&message.body);
   if (reply == nullptr || !reply->pre_vote) return std::nullopt;
@@ -43,7 +51,7 @@ std::optional<MonotonicTime> ReplaySpread::Yield(const raft::Message& message, M
     was_refused_ = true;
     return std::nullopt;
   }
-  if (IsPreferred() || knew_primary_) return std::nullopt;
+  if (IsPreferred(raft_->self()) || preferred_is_behind_ || knew_primary_) return std::nullopt;
   if (replays_->count() < kReplaysAtOnce) return std::nullopt;
   if (yields_until_ == kNever) yields_until_ = now + kYieldMax;
   if (now >= yields_until_) return std::nullopt;

@@ -21,14 +21,15 @@ class ReplaySpread {
   /// Takes or gives up its place among the node's replays, as the replica stands now.
   void Publish(bool is_stopped);
   [[nodiscard]] bool is_awaited() const { return awaited_ != nullptr; }
-  /// Where the message is a pre-vote that the replica should leave unused: when to ask for the
-  /// next.
+  /// For each message. Where it is a pre-vote that the replica should leave unused: when to ask for
+  /// the next.
   std::optional<MonotonicTime> Yield(const raft::Message& message, MonotonicTime now,
                                      Random* random);
 
  private:
-  [[nodiscard]] bool IsPreferred() const;
+  [[nodiscard]] bool IsPreferred(ReplicaId id) const;
   [[nodiscard]] bool ExpectsToLead() const;
+  void OnVoteRequest(ReplicaId from, const raft::VoteRequest& request);
 
   const raft::Raft* const raft_;
   const AwaitedReplays* const replays_;
@@ -36,6 +37,8 @@ class ReplaySpread {
   MonotonicTime yields_until_ = kNever;
   /// A pre-vote: perhaps its log is too short to lead.
   bool was_refused_ = false;
+  /// The first voter has asked with a shorter log. It has won at once, or it will not.
+  bool preferred_is_behind_ = false;
   /// Since its start. Any later election is a failover, which waits for nobody.
   bool knew_primary_ = false;
 };

@@ -72,7 +72,8 @@ Result<std::shared_ptr<storage::ShardData>> RocksStore::Open(Name name) {
 }
 
 Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
+  family_released_.wait(lock, [&] { return !opening_.contains(name); });
   const auto found = families_.find(name);
   if (found == families_.end()) {
     return Status(Code::kNotFound,
@@ -81,6 +82,9 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
   Family& family = found->second;
   if (std::shared_ptr<RocksShard> open = family.open.lock()) return open;
   if (family.shard == nullptr) {
+    const Status damage = family.damage;
+    opening_.insert(name);
+    lock.unlock();  // It reads tables, and a start opens many maps side by side.
     Result<std::unique_ptr<RocksShard>> shard =
         RocksShard::Open({.db = db_.get(),
                           .family = family.handle,
@@ -95,7 +99,10 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .marks = marks_.get(),
                           .tombstones_skipped = &tombstones_skipped_,
                           .page_cache_reads = page_cache_reads_.ok(),
-                          .damage = family.damage});
+                          .damage = damage});
+    lock.lock();
+    opening_.erase(name);
+    family_released_.notify_all();
     if (!shard.ok()) return shard.status();
     family.shard = *std::move(shard);
     const auto room_bytes = [this] {
@@ -184,14 +191,14 @@ void RocksStore::Maintain(Name name, const std::function<void(const Family&)>& w
   work(found->second);
   lock.lock();
   maintained_.reset();
-  maintenance_over_.notify_all();
+  family_released_.notify_all();
 }
 
 Status RocksStore::Drop(Name name) {
   budgets_.writes->WaitForRoom();
   std::unique_lock lock(mutex_);
   if (maintained_ == name) reclaim_unwanted_ = true;
-  maintenance_over_.wait(lock, [&] { return maintained_ != name; });
+  family_released_.wait(lock, [&] { return maintained_ != name && !opening_.contains(name); });
   const auto found = families_.find(name);
   if (found == families_.end()) {
     return {Code::kNotFound,

@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -183,9 +184,11 @@ class RocksStore : public storage::ShardStore {
 
   mutable std::mutex mutex_;
   std::map<Name, Family> families_;  // Guarded by mutex_.
-  /// Which map is maintained now, and when that is over.
+  /// Maps that are used without the lock: those that are being opened, and the one that is
+  /// maintained.
+  std::set<Name> opening_;          // Guarded by mutex_.
   std::optional<Name> maintained_;  // Guarded by mutex_.
-  std::condition_variable maintenance_over_;
+  std::condition_variable family_released_;
   /// That map is to be dropped, or was found damaged.
   std::atomic<bool> reclaim_unwanted_{false};
 

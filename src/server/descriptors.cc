@@ -1,6 +1,8 @@
 #include "server/descriptors.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -50,6 +52,13 @@ std::uint64_t RaiseDescriptorLimit() {
   const rlim_t before = limit.rlim_cur;
   limit.rlim_cur = limit.rlim_max;
   return ::setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : before;
+}
+
+void ReserveDescriptorTable(std::uint64_t limit) {
+  constexpr std::uint64_t kReservedMax = std::uint64_t{1} << 16;
+  const int highest = static_cast<int>(std::min(limit, kReservedMax)) - 1;
+  // The table never shrinks.
+  if (const int fd = ::fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, highest); fd >= 0) ::close(fd);
 }
 
 Result<DescriptorBudget> DivideDescriptors(std::uint64_t limit, const DescriptorNeeds& needs) {

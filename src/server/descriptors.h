@@ -11,6 +11,11 @@ namespace ringfort::server {
 /// returns how many that is now. Before anything is opened.
 std::uint64_t RaiseDescriptorLimit();
 
+/// Has the kernel make room for `limit` descriptors now, 65,536 at most, at 8 bytes each. Else it
+/// doubles its table on demand, and the thread that asks waits for an RCU grace period, about 15
+/// ms: also a loop that accepts a client. Where it fails, that is all that is lost.
+void ReserveDescriptorTable(std::uint64_t limit);
+
 /// Numbers of descriptors. What the node cannot do without comes first, the rest is shared by its
 /// clients and RocksDB's tables: who has fewer waits for others or opens a file again.
 struct DescriptorBudget {

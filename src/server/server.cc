@@ -60,6 +60,7 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   options.meta.reconciler.slow_sync = flags_.slow_sync;
   options.address = address_;
   options.protection = trust_.protection();
+  options.directory_locked_at = dir_locked_at_;
   return options;
 }
 

@@ -140,6 +140,7 @@ class Server final : private net::RequestHandler {
   std::size_t disk_threads_ = 0;
   // In the order in which they are built; taken apart by the destructor in its own.
   std::unique_ptr<DataDir> dir_;
+  MonotonicTime dir_locked_at_ = kForever;
   /// As of the start.
   std::uint64_t newest_quarantined_ = 0;
   std::unique_ptr<wal::Wal> log_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "features/features.h"
+#include "net/clocks.h"
 #include "net/listen.h"
 #include "node/bootstrap.h"
 #include "ringfort/version.h"
@@ -142,11 +143,13 @@ Status Server::TellIfMoved(proto::JoinCluster self) {
 }
 
 Status Server::OpenDir(const std::string& cluster_name) {
+  const std::uint64_t descriptor_limit = RaiseDescriptorLimit();
+  ReserveDescriptorTable(descriptor_limit);
   const auto descriptors = DivideDescriptors(
-      RaiseDescriptorLimit(), {.loops = static_cast<std::uint64_t>(flags_.io_threads),
-                               .log_segments = flags_.log_bytes / flags_.log_segment_bytes,
-                               .clients_max = net::Places::Limits().clients,
-                               .http = http_listen_.empty() ? 0 : kHttpDescriptors});
+      descriptor_limit, {.loops = static_cast<std::uint64_t>(flags_.io_threads),
+                         .log_segments = flags_.log_bytes / flags_.log_segment_bytes,
+                         .clients_max = net::Places::Limits().clients,
+                         .http = http_listen_.empty() ? 0 : kHttpDescriptors});
   if (!descriptors.ok()) return descriptors.status();
   descriptors_ = *descriptors;
   const auto disk_threads = DiskThreads(flags_.disk_threads, flags_.memory, descriptors_);
@@ -158,6 +161,7 @@ Status Server::OpenDir(const std::string& cluster_name) {
   auto dir = DataDir::Open(flags_.data_dir, flags_.node, cluster_name);
   if (!dir.ok()) return dir.status();
   dir_ = *std::move(dir);
+  dir_locked_at_ = net::MonotonicNow();
   if (dir_->identity().has_map()) {
     const Status kept = CheckNoDowngrade(auth::ProtectionOf(dir_->identity().map().protection()));
     if (!kept.ok()) return kept;

@@ -268,5 +268,55 @@ TEST_F(FaultyDisk, ThatStallsUnderTheDataHoldsUpNoElection) {
   ASSERT_TRUE(Eventually(seconds(60), [this] { return CaughtUp(); }));
 }
 
+// [log.parallel-load]. A replica takes five reads or more: one after the other they take 12 s.
+class SlowStart : public testing::Test {
+ protected:
+  static constexpr std::size_t kKeys = 1000;
+
+  void SetUp() override {
+    cluster_.RunUnder(machine_.RunWith(RINGFORT_MACHINE_SHIM));
+    cluster_.Start(1);
+    Client client = cluster_.Connect(seconds(60));
+    for (std::size_t i = 0; i < kKeys; ++i) ASSERT_TRUE(client.Put(std::to_string(i), "v").ok());
+    ASSERT_EQ(cluster_.Stop(1), 0);
+    machine_.SlowReads(milliseconds(10));
+    said_before_ = cluster_.Output(1).size();
+  }
+  void TearDown() override {
+    machine_.MendDisk();
+    Client client = cluster_.Connect(seconds(60));
+    for (std::size_t i = 0; i < kKeys; ++i) ASSERT_TRUE(client.Get(std::to_string(i)).ok());
+  }
+  /// Since its first stop.
+  bool HasSaid(const std::string& text) {
+    return cluster_.Output(1).find(text, said_before_) != std::string::npos;
+  }
+  void StartLoading(int disk_threads) {
+    cluster_.Start(1, {"--disk_threads=" + std::to_string(disk_threads)});
+    EXPECT_TRUE(Eventually(seconds(60), [this] { return HasSaid("being loaded"); }));
+  }
+
+  ScratchDir scratch_;
+  chaos::Machine machine_{(scratch_.path() / "machine").string()};
+  LocalCluster cluster_{1, 256};
+  std::size_t said_before_ = 0;
+};
+
+TEST_F(SlowStart, LoadsReplicasSideBySide) {
+  StartLoading(16);
+  EXPECT_TRUE(Eventually(seconds(6), [this] { return HasSaid("serving"); }));
+}
+
+TEST_F(SlowStart, IsEndedByAStop) {
+  StartLoading(4);
+  machine_.SlowReads(milliseconds(100));
+  const auto begin = Clock::now();
+  EXPECT_EQ(cluster_.Stop(1), 0) << cluster_.Output(1);
+  EXPECT_LT(Clock::now() - begin, seconds(8));
+  EXPECT_FALSE(HasSaid("serving"));
+  machine_.MendDisk();
+  cluster_.Start(1);
+}
+
 }  // namespace
 }  // namespace ringfort::integration

@@ -29,14 +29,18 @@ class HostTest : public testing::Test {
     for (const std::string& word : cluster.Words(node)) words.push_back(word);
     return std::make_unique<Process>(words, NewOutput());
   }
-  /// Of the masks of signals in /proc/PID/status.
-  static bool IsIn(const std::string& mask, const Process& process, int signal) {
-    std::ifstream status("/proc/" + std::to_string(process.pid()) + "/status");
+  /// A number in /proc/PID/status; 0: there is none.
+  static std::uint64_t StatusField(pid_t pid, const std::string& name, int base) {
+    std::ifstream status("/proc/" + std::to_string(pid) + "/status");
     for (std::string line; std::getline(status, line);) {
-      if (!line.starts_with(mask + ":")) continue;
-      return (std::stoull(line.substr(mask.size() + 1), nullptr, 16) >> (signal - 1) & 1) != 0;
+      if (line.starts_with(name + ":"))
+        return std::stoull(line.substr(name.size() + 1), nullptr, base);
     }
-    return false;
+    return 0;
+  }
+  /// Of the masks of signals there.
+  static bool IsIn(const std::string& mask, const Process& process, int signal) {
+    return (StatusField(process.pid(), mask, 16) >> (signal - 1) & 1) != 0;
   }
   /// It was sent, and the process has not seen it: one more would be lost.
   static bool Waits(const Process& process, int signal) { return IsIn("ShdPnd", process, signal); }
@@ -171,6 +175,15 @@ TEST_F(HostTest, WhatIsStoredIsNobodyElsesToRead) {
   Process refused(cluster.Words(1), NewOutput());
   EXPECT_EQ(refused.Wait(seconds(20)), 1);
   EXPECT_THAT(refused.Output(), HasSubstr("can write it (see that its files are yours"));
+}
+
+// Else the loop that accepts client 256, 512, ... waits for the kernel.
+TEST_F(HostTest, TheTableOfDescriptorsHasItsSizeBeforeClientsCome) {
+  LocalCluster cluster(1, 1);
+  cluster.RunUnder({"/usr/bin/env", "prlimit", "--nofile=256:2048"});
+  cluster.Start(1);
+  ASSERT_TRUE(cluster.Says(1, "serving"));
+  EXPECT_GE(StatusField(cluster.pid(1), "FDSize", 10), 2048U);
 }
 
 }  // namespace

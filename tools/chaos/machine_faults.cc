@@ -48,6 +48,7 @@ void Machine::SetSyncs(const std::string& part, std::int32_t fault) {
 void Machine::MendDisk() {
   faults_->sync_fault = 0;
   faults_->sync_delay_us = 0;
+  faults_->read_delay_us = 0;
   faults_->disk_is_full = 0;
   faults_->holds_writes = 0;
 }

@@ -64,6 +64,10 @@ class Machine {
   void SlowSyncs(std::chrono::microseconds longer) {
     faults_->sync_delay_us = static_cast<std::uint32_t>(longer.count());
   }
+  /// Of tables.
+  void SlowReads(std::chrono::microseconds longer) {
+    faults_->read_delay_us = static_cast<std::uint32_t>(longer.count());
+  }
   void FillDisk() { faults_->disk_is_full = 1; }
   /// Until MendDisk. A node that is killed meanwhile has lost what it had not synced.
   void HoldWrites() { faults_->holds_writes = 1; }

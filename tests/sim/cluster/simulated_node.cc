@@ -119,6 +119,8 @@ void SimulatedNode::Start() {
   knows_ = installed_;
   node::NodeOptions options = options_;
   options.knows = knows_;
+  // The worst case: it got the lock at once, and has read its log since [lease.new-replica].
+  options.directory_locked_at = killed_at_;
   process_->node = std::make_unique<node::Node>(options, config_, identity, Services());
   node::Node* node = process_->node.get();
   network_->Attach({node->self(), &process_->state, node, [node] { return node->has_record(); },
@@ -403,6 +405,7 @@ void SimulatedNode::Kill(Unsynced fate) {
                                                              : fate == Unsynced::kKept ? "kept"
                                                                                        : "torn");
   });
+  killed_at_ = clock_.Now();
   leaving_ = false;
   SetStoreStalled(false);
   process_->state.alive = false;

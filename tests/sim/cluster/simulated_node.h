@@ -165,6 +165,8 @@ class SimulatedNode {
   const Complain complain_;
   Watch* const watch_;
   const DriftingClock clock_;
+  /// By clock_. kForever: never.
+  MonotonicTime killed_at_ = kForever;
   SimWallClock wall_;
   Duration write_least_;
   Duration write_most_;

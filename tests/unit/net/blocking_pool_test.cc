@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "base/disk_wait.h"
 #include "net/clocks.h"
@@ -37,6 +38,40 @@ TEST(BlockingPoolTest, WhoAsksForLittleDoesNotWaitForAllOfAnother) {
   may_begin.set_value();
   done.wait();
   EXPECT_EQ(order, "aXbYcde");
+}
+
+TEST(BlockingPoolTest, ParallelForMakesEachCallOnceWhoeverHelps) {
+  for (const std::size_t threads : {1U, 4U}) {
+    BlockingPool pool(threads);
+    const auto expect_each_once = [&pool] {
+      for (const std::size_t count : {0U, 1U, 2U, 1000U}) {
+        std::vector<int> calls(count);
+        pool.ParallelFor(count, [&calls](std::size_t i) { ++calls.at(i); });
+        EXPECT_EQ(calls, std::vector<int>(count, 1));
+      }
+    };
+    std::packaged_task<void()> inside(expect_each_once);
+    const std::future<void> done = inside.get_future();
+    pool.Post([&inside] { inside(); });
+    done.wait();
+    pool.Stop();
+    expect_each_once();
+  }
+}
+
+TEST(BlockingPoolTest, ParallelForWaitsForTheCallsOfOtherThreads) {
+  BlockingPool pool(2);
+  std::latch all_begun(3);
+  std::latch may_end(1);
+  const auto called = std::async(std::launch::async, [&] {
+    pool.ParallelFor(3, [&, caller = std::this_thread::get_id()](std::size_t) {
+      all_begun.arrive_and_wait();
+      if (std::this_thread::get_id() != caller) may_end.wait();
+    });
+  });
+  all_begun.wait();
+  EXPECT_EQ(called.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
+  may_end.count_down();
 }
 
 // [node.disk-threads]

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
+#include <vector>
 
 #include "tests/unit/node/lone_node.h"
 
@@ -29,8 +29,8 @@ class BeginTest : public LoneNodeTest {
     return acks.empty() ? proto::HeartbeatAck() : acks[0].message.heartbeat_ack();
   }
 
-  /// How many answers it sends when node 2 asks for its vote in every shard.
-  std::size_t AnswersToVoteRequests() {
+  /// Its answers when node 2 asks for its vote in every shard.
+  std::vector<proto::RaftMessage> AskForVotes() {
     proto::PeerMessage message;
     for (int shard = 0; shard < kShards; ++shard) {
       proto::RaftMessage* request = FromNode2(shard, 9, &message);
@@ -40,10 +40,11 @@ class BeginTest : public LoneNodeTest {
     process_->transport.sent.clear();
     Hear(message);
     // Less than until a replica asks for votes by itself.
-    const std::vector<proto::RaftMessage> sent = SentIn(15ms);
-    return static_cast<std::size_t>(
-        std::ranges::count_if(sent, [](const auto& one) { return one.has_vote_reply(); }));
+    std::vector<proto::RaftMessage> sent = SentIn(15ms);
+    std::erase_if(sent, [](const auto& one) { return !one.has_vote_reply(); });
+    return sent;
   }
+  std::size_t AnswersToVoteRequests() { return AskForVotes().size(); }
 };
 
 TEST_F(BeginTest, TheFirstStartMakesVotersAndNotesIt) {
@@ -106,6 +107,35 @@ TEST_F(BeginTest, ACrashBeforeTheNoteIsMadeGood) {
     EXPECT_THAT(OwnStatus().replicas(), SizeIs(kShards));
     EXPECT_EQ(AnswersToVoteRequests(), kShards);
     Crash();
+  }
+}
+
+TEST_F(BeginTest, SaysThatItsLogWasTorn) {
+  const auto said = testing::Contains(testing::HasSubstr("torn write"));
+  Start();
+  Crash();
+  Start();
+  EXPECT_THAT(lines_, testing::Not(said));
+  Crash(sim::Unsynced::kTorn);
+  Start();
+  EXPECT_THAT(lines_, said);
+}
+
+// [lease.new-replica]
+TEST_F(BeginTest, TheLockoutCountsFromTheLockOfTheDirectory) {
+  Start();
+  const MonotonicTime start = process_->loop.Now();  // Of each process.
+  for (const auto& [locked_at, left] :
+       {std::pair(kForever, 200ms), {start, 200ms}, {start - 150ms, 50ms}, {start - 300ms, 0ms}}) {
+    Crash();
+    options_.directory_locked_at = locked_at;
+    Start();
+    const std::vector<proto::RaftMessage> votes = AskForVotes();
+    ASSERT_THAT(votes, SizeIs(kShards));
+    for (const proto::RaftMessage& vote : votes) {
+      EXPECT_TRUE(vote.vote_reply().granted());
+      EXPECT_EQ(vote.vote_reply().lockout_left_ns(), Duration(left).count());
+    }
   }
 }
 

@@ -106,8 +106,8 @@ class LoneNodeTest : public testing::Test {
   }
 
   /// As kill -9 and a power cut together.
-  void Crash() {
-    log_->ForgetUnsynced(sim::Unsynced::kLost);
+  void Crash(sim::Unsynced fate = sim::Unsynced::kLost) {
+    log_->ForgetUnsynced(fate);
     process_.reset();
     shards_.Crash();
   }

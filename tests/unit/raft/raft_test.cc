@@ -195,5 +195,41 @@ TEST_F(Core, AMessageOfAnotherEpochCountsForNothing) {
   EXPECT_EQ(raft_->epoch(), 0U);
 }
 
+// [log.trusted-again]
+TEST_F(Core, ASuspectOneWaitsFromWhenItFellSilent) {
+  const Duration wait = 2 * Options().election_timeout;
+  for (const Duration silent_for : {Duration(0), wait / 2}) {
+    Restored restored;
+    restored.base.members = raft_->members();
+    restored.hard_state.suspect = true;
+    restored.silent_since = now_ - silent_for;
+    raft_.emplace(Options(), ReplicaId(1), restored, Random(1), now_);
+    AppendRequest append;
+    append.entries = {{Term(1), LogIndex(1), EntryKind::kNoop, {}}};
+    append.primary_last = LogIndex(1);
+    now_ += wait - silent_for - milliseconds(1);
+    Hear(2, Term(1), append);
+    EXPECT_TRUE(raft_->suspect());
+    now_ += milliseconds(1);
+    Hear(2, Term(1), append);
+    EXPECT_FALSE(raft_->suspect());
+  }
+}
+
+// It was applied before the slower follower had it, and an idle shard applies nothing more.
+TEST_F(Core, KeepsNoEntryThatAllHave) {
+  BecomePrimary();
+  now_ += milliseconds(300);
+  Acknowledge(2, 1);
+  Acknowledge(3, 1);
+  ASSERT_TRUE(raft_->Propose(now_, {SharedBytes(std::string(8000, 'v'))}));
+  Carry();
+  Acknowledge(2, 2);
+  ASSERT_EQ(raft_->applied(), LogIndex(2));
+  EXPECT_TRUE(raft_->log().IsCached(LogIndex(2)));
+  Acknowledge(3, 2);
+  EXPECT_EQ(raft_->log().cached_bytes(), 0U);
+}
+
 }  // namespace
 }  // namespace ringfort::raft

@@ -69,6 +69,21 @@ TEST_F(ReplaySpread, NeitherThePreferredNorOneWithAShortReplayYields) {
   EXPECT_TRUE(Stands());
 }
 
+// The run: a crash under load left one node's logs shorter. Its shards got primaries four at a
+// time.
+TEST_F(ReplaySpread, NobodyWaitsForAPreferredOneThatIsBehind) {
+  Start(2, 4);
+  const auto asks = [this](std::uint32_t node, std::uint64_t last) {
+    lone_->Hear(node, Term(2), raft::VoteRequest{true, LogIndex(last), Term(1)});
+  };
+  asks(3, 1999);
+  EXPECT_FALSE(Stands());
+  asks(1, 2000);
+  EXPECT_FALSE(Stands());
+  asks(1, 1999);
+  EXPECT_TRUE(Stands());
+}
+
 TEST_F(ReplaySpread, AFailoverDoesNotWait) {
   Start(2, 4);
   FollowNode3();

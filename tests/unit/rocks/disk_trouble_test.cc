@@ -44,6 +44,8 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
   std::atomic<bool> full{false};
   /// So many of the next renames find no room.
   std::atomic<int> failing_renames{0};
+  /// The next read of a table that begins takes this, and waits until it is ready.
+  std::atomic<std::future<void>*> next_read_waits_for{nullptr};
   /// So many of the next reads of tables fail.
   std::atomic<int> failing_reads{0};
   /// Reads of this table that touch this byte end with EIO, so many times.
@@ -88,6 +90,7 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
     rocksdb::IOStatus Read(std::uint64_t offset, std::size_t bytes,
                            const rocksdb::IOOptions& options, rocksdb::Slice* result, char* scratch,
                            rocksdb::IODebugContext* context) const override {
+      if (auto* const go_on = disk_->next_read_waits_for.exchange(nullptr)) go_on->wait();
       if (disk_->failing_reads-- > 0) return rocksdb::IOStatus::IOError("the disk does not answer");
       if (number_ == disk_->bad_table && offset <= disk_->bad_byte &&
           offset + bytes > disk_->bad_byte && disk_->bad_reads-- > 0) {
@@ -161,6 +164,18 @@ class DiskTrouble : public testing::Test {
     EXPECT_TRUE(served_->Apply({Large()}, At(3), false).ok());
   }
 
+  /// `other` ends while the first read of `reader` waits for the disk.
+  void ExpectToPass(const std::function<void()>& reader, const std::function<void()>& other) {
+    std::promise<void> go_on;
+    std::future<void> goes_on = go_on.get_future();
+    disk_->next_read_waits_for = &goes_on;
+    const auto read = std::async(std::launch::async, reader);
+    EXPECT_TRUE(Await([this] { return disk_->next_read_waits_for == nullptr; }, kPatience));
+    const auto passed = std::async(std::launch::async, other);
+    EXPECT_EQ(passed.wait_for(kPatience), std::future_status::ready);
+    go_on.set_value();
+  }
+
   static constexpr std::chrono::seconds kPatience{10};
   const ScratchDir scratch_;
   const std::shared_ptr<TroubledDisk> disk_ = std::make_shared<TroubledDisk>();
@@ -181,6 +196,49 @@ TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMade) {
 TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMarkedAsDamaged) {
   Open();
   ExpectNoLoopWaitsFor([this] { return store_->MarkDamaged(kOther, {Code::kCorruption, "bad"}); });
+}
+
+// [log.parallel-load]
+TEST_F(DiskTrouble, AMapThatIsBeingOpenedHoldsUpOnlyItsOwnOpeners) {
+  Open();
+  ASSERT_TRUE(store_->Create({kNew}).ok());
+  ASSERT_TRUE(store_->Open(kOther).value()->Apply({Large()}, At(1), true).ok());
+  ASSERT_TRUE(store_->Open(kOther).value()->Flush().ok());
+  Open();
+  const auto open = [this] { return store_->Open(kOther).value(); };
+  std::shared_ptr<storage::ShardData> first;
+  std::future<std::shared_ptr<storage::ShardData>> second;
+  ExpectToPass([&] { first = open(); },
+               [&] {
+                 second = std::async(std::launch::async, open);
+                 EXPECT_TRUE(store_->Open(kNew).ok());
+                 EXPECT_EQ(second.wait_for(std::chrono::milliseconds(50)),
+                           std::future_status::timeout);
+               });
+  EXPECT_EQ(second.get(), first);
+  EXPECT_EQ(first->applied(), At(1));
+}
+
+// The apply of one replica begins the flush of a larger one.
+TEST_F(DiskTrouble, NoLoopWaitsForAScanThatOpensATable) {
+  Open();
+  // RocksDB opens 16 tables at a start, and the others when they are read.
+  Name name = kNew;
+  for (int map = 0; map < 10; ++map) {
+    name.generation = name.generation + 1;
+    ASSERT_TRUE(store_->Create({name}).ok());
+    const auto data = store_->Open(name).value();
+    for (const std::uint64_t index : {1U, 2U}) {
+      ASSERT_TRUE(data->Apply({Large()}, At(index), true).ok() && data->Flush().ok());
+    }
+  }
+  Open();
+  const auto cold = std::static_pointer_cast<RocksShard>(store_->Open(name).value());
+  ASSERT_TRUE(cold->Apply({Large()}, At(3), true).ok());
+  auto& member = (FlushPolicy::Member&)*cold;  // NOLINT: no other cast reaches a private base
+  ExpectToPass([&] { EXPECT_TRUE(cold->Range({}, storage::ReadDepth::kDisk).ok()); },
+               [&] { EXPECT_TRUE(member.TryFlush()); });
+  EXPECT_TRUE(Await([&] { return cold->flushed_applied().value() == At(3); }, kPatience));
 }
 
 // After a failed rename of CURRENT, RocksDB 7 removes the manifest that it still names.
