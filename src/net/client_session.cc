@@ -3,28 +3,22 @@
 #include "net/client_session.h"
 
 #include <algorithm>
-#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "base/pace.h"
 #include "net/address.h"
 #include "net/client_requester.h"
-#include "net/clocks.h"
+#include "net/client_responder.h"
 #include "net/event_loop.h"
 #include "net/session_end.h"
-#include "net/slot_table.h"
 #include "wire/request_parts.h"
-#include "wire/status_codec.h"
 
 namespace ringfort::net {
 namespace {
 
 using Kind = CloseReason::Kind;
 
-/// What a client is told to wait before it sends more, when its requests fill what it may have in
-/// flight.
-constexpr std::chrono::milliseconds kOverloadedWait{20};
 /// A client that has used up its allowance waits so long at least: then several requests share a
 /// sync. And not longer than it waits for an answer before it takes the node for dead, which grows
 /// with the request's size (client/tuning.h).
@@ -38,6 +32,10 @@ constexpr std::size_t kKeyBytes = 128;
 constexpr std::size_t kOperationBytes = 320;
 /// Of so many requests that came together, the memory is kept for the next ones.
 constexpr std::size_t kKeptRequestsMax = 256;
+
+std::size_t BytesOf(const wire::Frame& request) {
+  return request.payload.size() + kRequestBytes;
+}
 
 std::size_t BytesOfParts(const proto::Request& request) {
   return kKeyBytes * static_cast<std::size_t>(request.get().keys_size()) +
@@ -57,7 +55,6 @@ bool IsForOperators(const proto::Request& request) {
 }
 
 class ClientSession final : public Connection::Handler,
-                            public Responder,
                             public std::enable_shared_from_this<ClientSession> {
  public:
   ClientSession(ListenerShared* shared, std::shared_ptr<Connection> connection,
@@ -67,17 +64,13 @@ class ClientSession final : public Connection::Handler,
         who_(std::move(who)),
         place_(std::move(place)),
         has_operators_place_(kind == Place::Kind::kOperator),
-        in_flight_max_(shared->options.in_flight_max),
-        in_flight_bytes_max_(shared->options.in_flight_bytes_max),
         connection_(std::move(connection)),
         address_(NetworkNumber(connection_->remote())),
         client_(who_ == nullptr ? address_ : auth::NumberOf(*who_)),
         queue_(shared->queues.at(connection_->loop())),
         allowance_(
             shared->allowances.Of(who_ == nullptr ? "at " + std::to_string(address_) : who_->name,
-                                  connection_->loop()->Now())),
-        client_memory_(shared->client_memory),
-        in_flight_memory_(client_memory_.get()) {
+                                  connection_->loop()->Now())) {
     NoteToken();
   }
 
@@ -88,17 +81,8 @@ class ClientSession final : public Connection::Handler,
     return !HasToken() || credentials.token_keys().HasIssuerOf(*who_);
   }
   void OnClosed(const CloseReason& reason) override;
-  void Send(std::uint64_t request_id, const proto::Response& response) override;
-  void Send(std::uint64_t request_id, const wire::GotEntry& got) override;
 
  private:
-  struct InFlight {
-    std::uint64_t client_request_id = 0;
-    std::size_t bytes = 0;
-    /// It counts as a scan of this client.
-    bool is_scan = false;
-  };
-
   /// Takes of waiting_ what may pass. False: nothing is to be read now, and GoOn will be called.
   bool TakeWaiting();
   /// False: GoOn will be called.
@@ -112,7 +96,7 @@ class ClientSession final : public Connection::Handler,
   bool TakePoint(const wire::Frame& frame);
   /// What was taken goes to the node.
   void HandOver();
-  [[nodiscard]] Caller caller() { return {shared_from_this(), requester_, address_, who_}; }
+  [[nodiscard]] Caller caller() { return {responder_, requester_, address_, who_}; }
   /// Another token. One that is not taken changes nothing: the client hears it by the next request
   /// for which the old one is no good any more. False: GoOn will be called.
   bool TakeHello(const wire::Frame& frame, MonotonicTime now);
@@ -120,17 +104,6 @@ class ClientSession final : public Connection::Handler,
   [[nodiscard]] bool HasToken() const { return who_ != nullptr && !who_->issuer.empty(); }
   /// Tokens are minted elsewhere: where one is shown, the cluster first learns of it.
   void NoteToken() const;
-  /// None when the client has as much in flight as it may, or a refusal has just closed it.
-  std::optional<std::uint64_t> Enter(const wire::Frame& frame, std::size_t parts_bytes,
-                                     bool is_scan);
-  /// The number that the client gave the request. None: it is answered, or the client has left.
-  std::optional<std::uint64_t> Leave(std::uint64_t request_id);
-  void Refuse(std::uint64_t client_request_id, const Status& why);
-  /// Of an answer that the connection has not taken.
-  void OnUnsent(Sent sent, std::uint64_t client_request_id, const proto::Response& response);
-  /// There is no room for a large answer: a small one is sent all the same, instead of another an
-  /// error.
-  void SendLittle(std::uint64_t client_request_id, const proto::Response& response);
 
   ListenerShared* const shared_;
   /// Of the loop's thread.
@@ -138,8 +111,6 @@ class ClientSession final : public Connection::Handler,
   const std::shared_ptr<Place> place_;
   bool has_operators_place_;
   MonotonicTime promote_after_ = kNever;
-  const std::size_t in_flight_max_;
-  const std::size_t in_flight_bytes_max_;
   const std::shared_ptr<Connection> connection_;
   const std::uint64_t address_;
   /// Who he has proved to be, else where he is.
@@ -156,18 +127,11 @@ class ClientSession final : public Connection::Handler,
   const std::shared_ptr<Allowance> allowance_;
   const std::shared_ptr<ClientRequester> requester_ =
       std::make_shared<ClientRequester>(allowance_, kRestMost);
+  const std::shared_ptr<ClientResponder> responder_ =
+      std::make_shared<ClientResponder>(shared_, connection_, place_, allowance_, requester_);
   /// Of the loop's thread; kept for its memory.
   std::vector<IncomingRequest> batch_;
   wire::PointRequests points_;
-  /// Requests may outlive the listener.
-  const std::shared_ptr<ByteBudget> client_memory_;
-
-  std::mutex mutex_;
-  // With mutex_.
-  SlotTable<InFlight> in_flight_;
-  std::size_t in_flight_bytes_ = 0;
-  BudgetShare in_flight_memory_;
-  bool is_closed_ = false;
 };
 
 void ClientSession::OnFrames(std::span<const wire::Frame> frames) {
@@ -236,7 +200,7 @@ bool ClientSession::MayPass(const wire::Frame& request, MonotonicTime now) {
     GoOnAfter(wait);
     return false;
   }
-  if (queue_->Take(client_, request.payload.size() + kRequestBytes, now)) return true;
+  if (queue_->Take(client_, BytesOf(request), now)) return true;
   queue_->Wait(client_, [self = shared_from_this()] { self->GoOn(); });
   return false;
 }
@@ -303,28 +267,31 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
       Status limited(Code::kOverloaded,
                      "this client has asked for more than it may in a second (wait, send less, or "
                      "raise the nodes' --client_requests_per_s or --client_mb_per_s)");
-      return Refuse(frame.request_id,
-                    limited.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait)));
+      return responder_->Refuse(
+          frame.request_id,
+          limited.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait)));
     }
   }
   if (!has_operators_place_ && TakePoint(frame)) return;
   if (!wire::HasFewParts(frame.payload)) {
     Count(&shared_->counters.requests_unreadable);
-    Refuse(frame.request_id,
-           {Code::kTooLarge, "the request has too many keys or operations; send fewer at once"});
+    responder_->Refuse(
+        frame.request_id,
+        {Code::kTooLarge, "the request has too many keys or operations; send fewer at once"});
     return;
   }
   proto::Request request;
   if (!request.ParseFromArray(frame.payload.data(), static_cast<int>(frame.payload.size()))) {
     Count(&shared_->counters.requests_unreadable);
     // The frame was whole, so the stream is sound: only this request is answered with an error.
-    Refuse(frame.request_id, {Code::kInvalidArgument,
-                              "the request cannot be read; use a client of the cluster's release"});
+    responder_->Refuse(frame.request_id,
+                       {Code::kInvalidArgument,
+                        "the request cannot be read; use a client of the cluster's release"});
     return;
   }
   if (has_operators_place_ && !IsForOperators(request) && !Promote(now)) {
     Count(&shared_->counters.closed_too_many);
-    Refuse(frame.request_id, NoPlace());
+    responder_->Refuse(frame.request_id, NoPlace());
     return;
   }
   const bool is_scan = requester_->has_limits() && request.has_scan();
@@ -332,9 +299,11 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
     Count(&shared_->counters.requests_limited);
     Status limited(Code::kOverloaded,
                    "this client has as many scans under way as it may (wait until one has ended)");
-    return Refuse(frame.request_id, limited.set_retry_after(kOverloadedWait));
+    return responder_->Refuse(frame.request_id,
+                              limited.set_retry_after(ClientResponder::kOverloadedWait));
   }
-  const std::optional<std::uint64_t> ticket = Enter(frame, BytesOfParts(request), is_scan);
+  const std::optional<std::uint64_t> ticket =
+      responder_->Enter(frame.request_id, BytesOf(frame) + BytesOfParts(request), is_scan);
   if (!ticket) {
     if (is_scan) allowance_->EndScan();
     return OnPassedOver(frame.request_id);
@@ -347,7 +316,7 @@ bool ClientSession::TakePoint(const wire::Frame& frame) {
   std::optional<wire::PointRequest> point = wire::DecodePointRequest(frame.payload);
   if (!point) return false;
   if (const std::optional<std::uint64_t> ticket =
-          Enter(frame, /*parts_bytes=*/0, /*is_scan=*/false)) {
+          responder_->Enter(frame.request_id, BytesOf(frame), /*is_scan=*/false)) {
     SharedBytes value;
     if (point->has_large_value()) {
       value = connection_->Share(point->put->value);
@@ -372,101 +341,12 @@ void ClientSession::OnPassedOver(std::uint64_t request_id) {
   Status overloaded(Code::kOverloaded,
                     "too many requests of this connection, or of all clients together, wait for "
                     "an answer; send fewer at once");
-  Refuse(request_id, overloaded.set_retry_after(kOverloadedWait));
-}
-
-std::optional<std::uint64_t> ClientSession::Enter(const wire::Frame& frame, std::size_t parts_bytes,
-                                                  bool is_scan) {
-  const std::lock_guard lock(mutex_);
-  if (is_closed_ || in_flight_.size() >= in_flight_max_ ||
-      in_flight_bytes_ >= in_flight_bytes_max_) {
-    return std::nullopt;
-  }
-  const std::size_t bytes = frame.payload.size() + kRequestBytes + parts_bytes;
-  if (!in_flight_memory_.Cover(in_flight_bytes_ + bytes)) return std::nullopt;
-  in_flight_bytes_ += bytes;
-  place_->SetBusy();
-  return in_flight_.Insert({frame.request_id, bytes, is_scan});
-}
-
-void ClientSession::Refuse(std::uint64_t client_request_id, const Status& why) {
-  const Sent sent = connection_->SendReserved(wire::FrameType::kResponse, client_request_id,
-                                              wire::ErrorResponse(why));
-  if (sent == Sent::kFull) {
-    connection_->Close({Code::kOverloaded, "the client does not read its answers"});
-  }
-}
-
-std::optional<std::uint64_t> ClientSession::Leave(std::uint64_t request_id) {
-  std::optional<InFlight> request;
-  {
-    const std::lock_guard lock(mutex_);
-    request = in_flight_.Take(request_id);
-    if (!request) return std::nullopt;
-    in_flight_bytes_ -= request->bytes;
-    in_flight_memory_.Cover(in_flight_bytes_);
-    if (is_closed_) return std::nullopt;
-    if (in_flight_.size() == 0) place_->SetIdle(connection_->loop()->Now());
-  }
-  if (request->is_scan) allowance_->EndScan();
-  return request->client_request_id;
-}
-
-// An answer counts also where it is not sent: it was read all the same.
-void ClientSession::Send(std::uint64_t request_id, const proto::Response& response) {
-  if (requester_->has_limits()) requester_->Charge(response.ByteSizeLong(), MonotonicNow());
-  const std::optional<std::uint64_t> id = Leave(request_id);
-  if (!id) return;
-  const Sent sent = connection_->Send(wire::FrameType::kResponse, *id, response);
-  if (sent != Sent::kQueued) OnUnsent(sent, *id, response);
-}
-
-void ClientSession::Send(std::uint64_t request_id, const wire::GotEntry& got) {
-  if (requester_->has_limits()) requester_->Charge(wire::PayloadBytes(got), MonotonicNow());
-  const std::optional<std::uint64_t> id = Leave(request_id);
-  if (!id) return;
-  const Sent sent = connection_->Send(*id, got);
-  if (sent != Sent::kQueued) OnUnsent(sent, *id, wire::ResponseOf(got));
-}
-
-void ClientSession::OnUnsent(Sent sent, std::uint64_t client_request_id,
-                             const proto::Response& response) {
-  if (sent == Sent::kFull) return SendLittle(client_request_id, response);
-  if (sent != Sent::kTooLarge) return;
-  Refuse(client_request_id,
-         {Code::kTooLarge, "the answer is over the limit of a frame; ask for less at once"});
-}
-
-// What a write led to must be told; what a read found may be asked for again.
-void ClientSession::SendLittle(std::uint64_t client_request_id, const proto::Response& response) {
-  const Sent sent =
-      connection_->SendReserved(wire::FrameType::kResponse, client_request_id, response);
-  if (sent == Sent::kQueued || sent == Sent::kClosed) return;
-  if (response.written().previous_size() > 0) {
-    // As to a write that is sent again.
-    proto::Response little;
-    little.mutable_written()->set_version(response.written().version());
-    *little.mutable_written()->mutable_counters() = response.written().counters();
-    return SendLittle(client_request_id, little);
-  }
-  Count(&shared_->counters.requests_overloaded);
-  const bool is_of_a_read = response.has_got() || response.has_scan_page();
-  Status overloaded(Code::kOverloaded,
-                    "answers that were not read yet fill the memory; ask for less at once",
-                    is_of_a_read ? Effect::kNotApplied : Effect::kUnknown);
-  Refuse(client_request_id, overloaded.set_retry_after(kOverloadedWait));
+  responder_->Refuse(request_id, overloaded.set_retry_after(ClientResponder::kOverloadedWait));
 }
 
 void ClientSession::OnClosed(const CloseReason& reason) {
   requester_->Leave();
-  {
-    // Requests count until they are answered or gone: else who left could come again for more.
-    const std::lock_guard lock(mutex_);
-    is_closed_ = true;
-    in_flight_.ForEach([this](const InFlight& request) {
-      if (request.is_scan) allowance_->EndScan();
-    });
-  }
+  responder_->Close();
   shared_->places.Leave(place_);
   shared_->counters.client_connections.fetch_sub(1, std::memory_order_relaxed);
   shared_->counters.open_connections.fetch_sub(1, std::memory_order_relaxed);

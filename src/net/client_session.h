@@ -1,4 +1,4 @@
-// The requests of one client's connection: when they are taken, and how they are answered.
+// The requests of one client's connection: when they are taken.
 #pragma once
 
 #include <functional>
