@@ -18,9 +18,14 @@ CheckedIterator::CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* f
   if (!options.fill_cache) OpenWitness();
 }
 
-void CheckedIterator::GoOn(bool reverse) {
+std::string CheckedIterator::paused_at() const {
   std::string key;
   RF_CHECK(iterator_->GetProperty("rocksdb.iterator.internal-key", &key).ok());
+  return key;
+}
+
+void CheckedIterator::GoOn(bool reverse) {
+  const std::string key = paused_at();
   Watch([&] { reverse ? iterator_->SeekForPrev(key) : iterator_->Seek(key); });
 }
 

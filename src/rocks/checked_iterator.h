@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
@@ -41,6 +42,7 @@ class CheckedIterator {
   /// It has stopped at ReadOptions::max_skippable_internal_keys, and can go on from there: perhaps
   /// with the entry that it showed last.
   [[nodiscard]] bool paused() const { return !failed_ && iterator_->status().IsIncomplete(); }
+  [[nodiscard]] std::string paused_at() const;
   void GoOn(bool reverse);
 
   [[nodiscard]] bool Valid() const { return !failed_ && iterator_->Valid(); }

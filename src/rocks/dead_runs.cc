@@ -63,6 +63,11 @@ void DeadRuns::Search::Keep(std::size_t bytes_max) {
   }
 }
 
+void DeadRuns::Search::KeepPassed(std::size_t bytes_max) {
+  OnLiving(passed_);  // It may be.
+  Keep(bytes_max);
+}
+
 std::optional<std::string> DeadRuns::EndOfRunAt(std::string_view key) const {
   const std::lock_guard lock(mutex_);
   const auto run = RunAt(key);

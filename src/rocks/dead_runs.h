@@ -36,6 +36,10 @@ class DeadRuns {
     /// The scan has come to a living entry, or to its end. Other runs are forgotten until all
     /// take at most `bytes_max` of memory.
     void Keep(std::size_t bytes_max);
+    /// The scan has shown, or found dead, all entries before that key.
+    void OnPassed(std::string_view key) { passed_ = key; }
+    /// Instead of Keep: the scan gives up. The next one goes on from where it has come.
+    void KeepPassed(std::size_t bytes_max);
 
    private:
     friend class DeadRuns;
@@ -43,6 +47,7 @@ class DeadRuns {
 
     DeadRuns* const runs_;
     const std::string begin_;
+    std::string passed_ = begin_;
     std::optional<std::string> end_;  // Guarded by runs_->mutex_.
   };
 

@@ -113,9 +113,9 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] ShardTime time() const;
 
   /// Flushes, and keeps everything from being applied as long as the lock is held: whoever flushes
-  /// once more finds nothing to write. It waits for room on the disk without the lock. Not on a
-  /// loop.
-  Result<std::unique_lock<std::mutex>> HoldForFlush();
+  /// once more finds nothing to write. It waits for room on the disk without the lock. A wait for
+  /// a compaction ends with an error of `may_wait`, or with damage(). Not on a loop.
+  Result<std::unique_lock<std::mutex>> HoldForFlush(const std::function<Status()>& may_wait);
   /// Those of this replica that have begun; not beyond a full disk or an error. Not on a loop.
   void AwaitFlushesWhileThereIsRoom() const;
 

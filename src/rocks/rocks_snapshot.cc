@@ -18,9 +18,10 @@ namespace ringfort::rocks {
 namespace {
 
 /// Makes `dir` and links the tables into it.
-Result<TableMetadata> LinkTables(rocksdb::DB* db, RocksShard* shard, const std::string& dir) {
+Result<TableMetadata> LinkTables(rocksdb::DB* db, RocksShard* shard, const std::string& dir,
+                                 IoBudget budget) {
   // RocksDB flushes before it exports, and must find nothing to write.
-  const auto held = shard->HoldForFlush();
+  const auto held = shard->HoldForFlush([budget] { return budget.CheckNotClosing(); });
   if (!held.ok()) return held.status();
   rocksdb::ColumnFamilyHandle* const family = shard->family();
   rocksdb::Checkpoint* made = nullptr;
@@ -54,7 +55,7 @@ Result<std::shared_ptr<storage::Snapshot>> RocksSnapshot::Make(rocksdb::DB* db, 
                                                                const TakeRoom& take_room) {
   std::shared_ptr<RocksSnapshot> snapshot(new RocksSnapshot(std::move(dir)));
   const std::string& path = snapshot->dir_->path();
-  Result<TableMetadata> tables = LinkTables(db, shard, path);
+  Result<TableMetadata> tables = LinkTables(db, shard, path, budget);
   if (!tables.ok()) return tables.status();
   std::vector<std::string> linked;
   std::uint64_t bytes = 0;

@@ -199,10 +199,13 @@ Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
   return place_.errors->health();
 }
 
-Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush() {
+Result<std::unique_lock<std::mutex>> RocksShard::HoldForFlush(
+    const std::function<Status()>& may_wait) {
   while (true) {
     // Before the flush: each adds a table, and enough of them stop the writes of all shards.
     while (FlushWouldWaitForCompaction() && place_.errors->health().ok()) {
+      if (Status waits = may_wait(); !waits.ok()) return waits;
+      if (Status whole = damage(); !whole.ok()) return whole;  // The compaction may never end.
       std::this_thread::sleep_for(kCompactionLookPause);
     }
     if (Status flushed = Flush(); !flushed.ok()) return flushed;  // Most of it, without the lock.

@@ -43,15 +43,19 @@ std::size_t PageCacheBytes(const ShardPlace& place, ReadDepth depth) {
   return depth == ReadDepth::kPageCache && place.page_cache_reads ? kPageCacheBytesMax : 0;
 }
 
-/// Offers the entries of the range. An error only where it gives up.
+/// Offers the entries of the range. An error only where it gives up. `search` may be null; it is
+/// told what is dead at `time`.
 Status TakePage(CheckedIterator* iterator, const RangeQuery& query, PageEffort* effort,
-                auto on_entry, storage::PageBuilder* page) {
+                DeadRuns::Search* search, ShardTime time, storage::PageBuilder* page) {
   const auto step = [&] { query.reverse ? iterator->Prev() : iterator->Next(); };
   ReadBreaker breaker(query.is_over);
   query.reverse ? iterator->SeekToLast() : iterator->SeekToFirst();
   while (true) {
     const bool is_paused = effort->pauses() && iterator->paused();
-    if (breaker.has_broken() || effort->GivesUp(is_paused)) return effort->WhyGivenUp();
+    if (breaker.has_broken()) return effort->WhyGivenUp();
+    if (search != nullptr && is_paused) search->OnPassed(iterator->paused_at());
+    if (search != nullptr && iterator->Valid()) search->OnPassed(iterator->key().ToStringView());
+    if (effort->GivesUp(is_paused)) return effort->WhyGivenUp();
     if (is_paused) {
       iterator->GoOn(query.reverse);
       if (iterator->Valid() && page->EndsWith(iterator->key().ToStringView())) step();
@@ -60,7 +64,9 @@ Status TakePage(CheckedIterator* iterator, const RangeQuery& query, PageEffort* 
     if (!iterator->Valid()) return Status::Ok();
     const std::string_view key = iterator->key().ToStringView();
     const std::string_view value = iterator->value().ToStringView();
-    on_entry(key, value);
+    if (search != nullptr && !storage::MayBeDropped(key, value, time)) {
+      std::exchange(search, nullptr)->OnLiving(key);
+    }
     if (!page->Offer(key, value)) return Status::Ok();
     step();
   }
@@ -213,12 +219,7 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   // Who meets a long run comes to the pool.
   std::optional<DeadRuns::Search> search;
   if (skips_runs && depth == ReadDepth::kDisk) search.emplace(&dead_runs_, begin, query.end);
-  auto on_entry = [&search, time = time_, searches = search.has_value()](
-                      std::string_view key, std::string_view value) mutable {
-    if (!searches || storage::MayBeDropped(key, value, time)) return;
-    searches = false;
-    search->OnLiving(key);
-  };
+  const ShardTime time = time_;
   const rocksdb::Slice lower(begin);
   rocksdb::Slice upper;
   rocksdb::ReadOptions options = AtDepth(depth);
@@ -231,9 +232,14 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   CheckedIterator iterator(place_.db, place_.family, options, PageCacheBytes(place_, depth));
   storage::PageBuilder page(query, depth, time_);  // [expiry.scan-time]
   if (until_viewed) until_viewed.unlock();
-  const Status taken = TakePage(&iterator, query, &effort, on_entry, &page);
+  const Status taken =
+      TakePage(&iterator, query, &effort, search ? &*search : nullptr, time, &page);
   place_.tombstones_skipped->fetch_add(effort.skipped(), std::memory_order_relaxed);
-  if (!taken.ok()) return taken;
+  const std::size_t runs_bytes_max = place_.flushes->recent_bytes_max() / kDeadRunsShare;
+  if (!taken.ok()) {
+    if (search) search->KeepPassed(runs_bytes_max);
+    return taken;
+  }
   // Over damaged or uncached blocks an iterator just ends early: only its status tells
   // [snapshot.iterator-status].
   if (const rocksdb::Status status = iterator.Check(); !status.ok()) {
@@ -247,9 +253,7 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
   if (steps > found->entries.size() + found->passed_over + PageEffort::kSkippedOnLoopMax) {
     found->passed_over = steps - found->entries.size();
   }
-  if (search && found->passed_over >= kDeadRunMin) {
-    search->Keep(place_.flushes->recent_bytes_max() / kDeadRunsShare);
-  }
+  if (search && found->passed_over >= kDeadRunMin) search->Keep(runs_bytes_max);
   return found;
 }
 

@@ -59,8 +59,13 @@ Result<storage::Applied> CheckTable(const rocksdb::Options& options, const std::
 
 }  // namespace
 
-Status IoBudget::Await(std::size_t bytes) const {
+Status IoBudget::CheckNotClosing() const {
   if (*closing) return {Code::kCancelled, "the node is stopping (the snapshot is made anew)"};
+  return {};
+}
+
+Status IoBudget::Await(std::size_t bytes) const {
+  if (Status open = CheckNotClosing(); !open.ok()) return open;
   while (limiter != nullptr && bytes > 0) {
     bytes -= limiter->RequestToken(bytes, /*alignment=*/0, rocksdb::Env::IO_LOW, /*stats=*/nullptr,
                                    rocksdb::RateLimiter::OpType::kWrite);

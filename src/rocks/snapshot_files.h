@@ -21,6 +21,8 @@ inline constexpr std::uint32_t kManifestFormat = 1;
 struct IoBudget {
   /// Waits until `bytes` fit. kCancelled once the store is closing: a stop waits for who asks.
   [[nodiscard]] Status Await(std::size_t bytes) const;
+  /// That error, at once.
+  [[nodiscard]] Status CheckNotClosing() const;
 
   /// None: no limit.
   rocksdb::RateLimiter* limiter;

@@ -18,7 +18,7 @@ class WaitingScans {
  public:
   /// So many wait at a time, and one of each replica: a single replica holds up no other.
   static constexpr std::size_t kPlaces = 2;
-  /// A scan is refused once those in its way have waited for so long.
+  /// A scan is refused once it has waited for so long, or those in its way have.
   static constexpr std::chrono::milliseconds kStallMin{100};
 
   struct Leave {
@@ -34,6 +34,7 @@ class WaitingScans {
   /// Null: refused. Not on a loop.
   [[nodiscard]] Place Enter(const void* replica) {
     std::unique_lock lock(mutex_);
+    const auto latest = std::chrono::steady_clock::now() + kStallMin;
     while (true) {
       const auto now = std::chrono::steady_clock::now();
       const auto own = std::ranges::find(holders_, replica, &Holder::replica);
@@ -41,7 +42,8 @@ class WaitingScans {
         holders_.push_back({replica, now});
         return Place(replica, {this});
       }
-      const auto end = (own != holders_.end() ? *own : holders_.back()).since + kStallMin;
+      const Holder& in_its_way = own != holders_.end() ? *own : holders_.back();
+      const auto end = std::min(in_its_way.since + kStallMin, latest);
       if (now >= end) return nullptr;
       freed_.wait_until(lock, end);
     }

@@ -129,6 +129,37 @@ TEST_F(AQueue, NorForWhatHasEnded) {
   EXPECT_LT(passed_over_, 2000U * 256);
 }
 
+// The run: the walk took longer than a call may, and each call began it anew.
+TEST_F(AQueue, AScanThatGivesUpLeavesLessToTheNext) {
+  constexpr std::uint64_t kTaken = 50'000;
+  std::vector<Mutation> mutations;
+  for (std::uint64_t i = 0; i < kTaken; ++i) mutations.push_back(Pop(i));
+  mutations.push_back(Push(kTaken));
+  Apply(mutations);
+  storage::RangeQuery query{.begin = PlaceOf(0), .end = PlaceOf(2 * kTaken), .entries_max = 1};
+  query.living_at = ShardTime(time_);
+  query.is_over = [] { return true; };
+  ASSERT_EQ(data_->Range(query, ReadDepth::kDisk).status().code(), Code::kDeadlineExceeded);
+  int tries = 1;
+  while (tries < 10 && !data_->Range(query, ReadDepth::kDisk).ok()) ++tries;
+  EXPECT_LT(tries, 10);
+  EXPECT_EQ(Head(), PlaceOf(kTaken));
+  Apply({Push(7)});
+  EXPECT_EQ(Head(), PlaceOf(7));
+}
+
+TEST_F(AQueue, AScanThatGivesUpHidesNothingThatItHasPassed) {
+  std::vector<Mutation> mutations;
+  for (std::uint64_t i = 0; i < 30'000; ++i) mutations.push_back(i == 100 ? Push(i) : Pop(i));
+  Apply(mutations);
+  storage::RangeQuery query{.begin = PlaceOf(0), .end = PlaceOf(30'000), .entries_max = 2};
+  query.living_at = ShardTime(time_);
+  query.is_over = [] { return true; };
+  ASSERT_EQ(data_->Range(query, ReadDepth::kDisk).status().code(), Code::kDeadlineExceeded);
+  EXPECT_EQ(Head(), PlaceOf(100));
+  EXPECT_EQ(Head(101), "");
+}
+
 TEST_F(AQueue, ShowsWhatAPlainMapShows) {
   constexpr std::uint64_t kPlaces = 1000;
   Random random(1);

@@ -267,7 +267,7 @@ TEST_F(DiskTrouble, ANewManifestWaitsForRoomForItsName) {
 TEST_F(DiskTrouble, NeitherAScanNorTheEndOfAReplicaWaitsForAnExport) {
   Open();
   ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
-  auto held = std::static_pointer_cast<RocksShard>(served_)->HoldForFlush().value();
+  auto held = std::static_pointer_cast<RocksShard>(served_)->HoldForFlush(Status::Ok).value();
   auto others = std::async(std::launch::async, [this] {
     EXPECT_FALSE(served_->Range({}, storage::ReadDepth::kDisk).value().entries.empty());
     served_->Detach(nullptr);

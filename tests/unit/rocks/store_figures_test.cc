@@ -210,6 +210,17 @@ TEST_F(WithoutCompactions, AnExportThatWaitsForThemMakesNoTables) {
   EXPECT_TRUE(exported.get().ok());
 }
 
+// The run: a polite stop waited for the compaction, until its watchdog ended the node unflushed.
+TEST_F(WithoutCompactions, AnExportThatWaitsForThemEndsAtAStop) {
+  MakeTables(18);
+  auto exported = std::async(std::launch::async, [this] { return store_->Export(kName).status(); });
+  EXPECT_EQ(exported.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
+  store_->EndWaiting();
+  EXPECT_EQ(exported.wait_for(std::chrono::seconds(20)), std::future_status::ready);
+  LetCompact();
+  EXPECT_EQ(exported.get().code(), Code::kCancelled);
+}
+
 TEST_F(WithoutCompactions, EarlyFlushesEndAtNineTables) {
   MakeTables(8);
   for (const bool is_flushed : {true, false}) {
