@@ -6,7 +6,7 @@ import struct
 from measuring.cluster import Cluster, Preloading
 
 # Offset and format of fields of MachineFaults, in tools/chaos/machine_faults.h.
-READ_DELAY_US, SYNC_FAULT, SYNC_DELAY_US, PART = (0, "I"), (4, "i"), (8, "I"), (12, "256s")
+READ_DELAY_US, SYNC_FAULT, SYNC_DELAY_US, PART, DISK_IS_FULL = (0, "I"), (4, "i"), (8, "I"), (12, "256s"), (268, "I")
 STALLS = -1
 
 

@@ -16,7 +16,7 @@ namespace ringfort::chaos {
 inline constexpr const char* kMachineFile = "RINGFORT_CHAOS_MACHINE";
 
 /// The file's content. All zero: nothing is wrong. scripts/measuring/faulty_disk.py knows where
-/// the fields up to `part` are.
+/// the fields up to `disk_is_full` are.
 struct MachineFaults {
   /// How much longer each read of a table takes, if it may wait.
   std::atomic<std::uint32_t> read_delay_us;
