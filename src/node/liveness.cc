@@ -92,6 +92,11 @@ storage::DiskRoom Liveness::RoomOf(NodeId node) const {
   return peer == nullptr ? storage::DiskRoom::kEnough : peer->room.load();
 }
 
+bool Liveness::IsLogHanging(NodeId node) const {
+  const Peer* peer = Find(node);
+  return peer != nullptr && peer->log_hangs;
+}
+
 bool Liveness::IsDown(const env::PeerIdentity& from) const {
   const Peer* peer = Find(from.node);
   return peer != nullptr && from.incarnation == peer->gone.incarnation &&
@@ -332,7 +337,9 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   peer->room = static_cast<storage::DiskRoom>(std::min(heartbeat.disk_room(), kWorst));
   const MonotonicTime now = services_.control->Now();
   clock_.Hear(from.node, heartbeat.wall_us(), now);
-  stall_limit_.Hear(from.node, std::chrono::milliseconds(heartbeat.log_wait_ms()), now);
+  const std::chrono::milliseconds log_wait(heartbeat.log_wait_ms());
+  stall_limit_.Hear(from.node, log_wait, now);
+  peer->log_hangs = stall_limit_.IsHanging(log_wait);
   peer->their_lease =
       std::max<Duration>(std::chrono::milliseconds(heartbeat.promise_ms()), kLeaseMin);
   const Duration promise =

@@ -83,6 +83,8 @@ class Liveness {
   [[nodiscard]] Duration RoundTripTo(NodeId node) const;
   /// The room on that node's disks, as it said last. Any thread.
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const;
+  /// That node has waited long for a sync of its log, as it said last. Any thread.
+  [[nodiscard]] bool IsLogHanging(NodeId node) const;
   /// How long a log write may take as things are. Any thread.
   [[nodiscard]] Duration stall_limit() const { return stall_limit_.get(); }
 
@@ -126,6 +128,7 @@ class Liveness {
     std::atomic<bool> shutting_down{false};
     bool connected = false;
     std::atomic<storage::DiskRoom> room{storage::DiskRoom::kEnough};
+    std::atomic<bool> log_hangs{false};
     /// The newest process that is gone. Boots of another directory are no measure.
     env::PeerIdentity gone;
 

@@ -24,6 +24,12 @@ constexpr std::uint64_t kLooksPerRoundMax = 64;
 // A shard without a majority may never replay.
 constexpr Duration kReplayWaitMax = std::chrono::seconds(10);
 
+/// For a snapshot, or for a repair. Another flush would free nothing, and make one more table.
+bool KeepsWhatIsFlushed(const LogCompactor::Kept& kept) {
+  const Result<storage::Applied> flushed = kept.data->flushed_applied();
+  return flushed.ok() && flushed->index > kept.log_base;
+}
+
 }  // namespace
 
 LogCompactor::LogCompactor(LogCompactorOptions options, env::Loop* control, env::Executor* pool,
@@ -125,6 +131,8 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
       if (rounds % kRoundsPerFlush != 0) {
         const bool tries = rounds++ % kRoundsPerFlush <= kRewritesPerFlush;
         if (Status status = tries ? WriteAgain(kept.shard) : Status(); !status.ok()) return status;
+      } else if (rounds > 0 && KeepsWhatIsFlushed(kept)) {
+        ++rounds;
       } else if (flushes < flushes_max) {
         ++rounds;
         ++flushes;

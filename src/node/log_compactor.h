@@ -46,6 +46,8 @@ class LogCompactor {
     ShardLoop* loop;
     /// As Raft::HasLongReplay.
     bool replays = false;
+    /// Where its log begins.
+    LogIndex log_base = {};
   };
   using Shards = std::vector<Kept>;
   /// Finds all replicas of the node and hands them over, on the control loop.

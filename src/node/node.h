@@ -135,6 +135,9 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   [[nodiscard]] storage::DiskRoom RoomOf(NodeId node) const override {
     return node == self_.node ? disk_.room() : liveness_->RoomOf(node);
   }
+  [[nodiscard]] bool IsLogHanging(NodeId peer) const override {
+    return liveness_->IsLogHanging(peer);
+  }
 
   // begin.cc: from a stored record to running replicas.
   void Begin(const proto::BootstrapRecord& record);

@@ -76,7 +76,10 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
                               : "the store takes writes again");
     };
   }
-  services.take_snapshot_slot = [this] { return snapshot_slots_.Take(); };
+  // An install waits for the log, and would keep the slot for minutes [snapshot.put-off].
+  services.take_snapshot_slot = [this](NodeId to) {
+    return owner_->IsLogHanging(to) ? nullptr : snapshot_slots_.Take();
+  };
   services.take_snapshot_bytes = [this](std::size_t bytes) {
     snapshot_bytes_sent_.fetch_add(bytes, std::memory_order_relaxed);
     return snapshot_rate_limiter_.Take(bytes, Now());
@@ -176,7 +179,8 @@ void Replicas::Collect(std::function<void(LogCompactor::Shards)> then) {
   GatherReplicas<Shards>(
       services_->loops.front(), loops_.all(),
       [](ShardLoop& loop, const replica::Replica& replica, Shards* shards) {
-        shards->push_back({replica.shard(), replica.data(), &loop, replica.raft().HasLongReplay()});
+        shards->push_back({replica.shard(), replica.data(), &loop, replica.raft().HasLongReplay(),
+                           replica.raft().log().base().index});
       },
       [then = std::move(then)](std::vector<Shards> found) { then(Joined(std::move(found))); });
 }

@@ -49,6 +49,7 @@ class Replicas {
     [[nodiscard]] virtual Duration stall_limit() const = 0;
     /// Of this node, too.
     [[nodiscard]] virtual storage::DiskRoom RoomOf(NodeId node) const = 0;
+    [[nodiscard]] virtual bool IsLogHanging(NodeId peer) const = 0;
     [[nodiscard]] virtual replica::TimeOfDay ReadTimeOfDay(MonotonicTime now) const = 0;
   };
 

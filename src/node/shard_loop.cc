@@ -278,8 +278,6 @@ void ShardLoop::SendMessages() {
       continue;
     }
     Peer& peer = peers_[outgoing.to];
-    if (peer.batch.empty()) peer.takes_commands = TakesCommands(outgoing.to);
-    if (!peer.takes_commands && !LeaveOutCommands(&outgoing.message)) continue;
     const std::size_t bytes = wire::EncodedBytesMax(outgoing.message);
     if (peer.batch_bytes + bytes > options_.message_bytes_max) flush(outgoing.to, &peer);
     peer.batch.push_back({outgoing.shard, std::move(outgoing.message)});
@@ -303,9 +301,9 @@ bool ShardLoop::SendBytes(NodeId to, ByteRope message) {
 
 void ShardLoop::Deliver(const env::PeerIdentity& from, std::vector<wire::ShardMessage> messages) {
   const MonotonicTime now = Now();
-  const bool takes_commands = TakesCommands(services_.self);
+  const bool takes_commands = OwnRoom() != storage::DiskRoom::kExhausted;
   for (wire::ShardMessage& message : messages) {
-    // The sender leaves them out too, once it has heard of it.
+    // Until the sender has heard of it [node.exhausted-follower].
     if (!takes_commands && !LeaveOutCommands(&message.message)) continue;
     Slot* const slot = SlotOf(message.shard);
     if (slot == nullptr || !PassesWindow(slot, &message.message)) continue;

@@ -98,7 +98,7 @@ class ShardLoop final : public replica::Host {
     std::function<void(std::shared_ptr<replica::Replica>, const std::string& why)> on_removed;
     std::function<void(storage::ShardStore::Name, std::weak_ptr<storage::ShardData>)> drop_data;
     /// Thread-safe.
-    std::function<std::shared_ptr<const void>()> take_snapshot_slot;
+    std::function<std::shared_ptr<const void>(NodeId to)> take_snapshot_slot;
     /// Thread-safe.
     std::function<Duration(std::size_t bytes)> take_snapshot_bytes;
     std::function<void(const proto::PeerMessage&)> send_to_all;
@@ -331,7 +331,6 @@ class ShardLoop final : public replica::Host {
     /// Of the pass that is being sent; kept for its memory.
     std::vector<wire::ShardMessage> batch;
     std::size_t batch_bytes = 0;
-    bool takes_commands = true;
   };
   /// A ForEachInSlices that is under way.
   struct Walk {
@@ -386,9 +385,6 @@ class ShardLoop final : public replica::Host {
   bool SendBytes(NodeId to, ByteRope message);
   /// False: it is dropped. It may be cut short.
   bool PassesWindow(Slot* slot, raft::Message* message) const;
-  [[nodiscard]] bool TakesCommands(NodeId node) const {
-    return RoomOf(node) != storage::DiskRoom::kExhausted;
-  }
 
   const ShardLoopOptions options_;
   const Services services_;

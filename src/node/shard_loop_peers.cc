@@ -64,7 +64,7 @@ bool ShardLoop::IsUnreachable(NodeId node) const {
 
 // A snapshot for who is dead or frozen would hold its turn as long as the sender is patient.
 std::shared_ptr<const void> ShardLoop::TakeSnapshotSlot(NodeId to) {
-  return IsHeard(to) ? services_.take_snapshot_slot() : nullptr;
+  return IsHeard(to) ? services_.take_snapshot_slot(to) : nullptr;
 }
 
 bool ShardLoop::Counts(Given* given, const LedShardsPtr& led, const LedShardsPtr& named,
@@ -173,6 +173,8 @@ void ShardLoop::OnNodeConnected(NodeId node) {
 }
 
 void ShardLoop::OnLinked(NodeId node, env::DialNumber dial) {
+  // What was made for the process of before must not reach the next one [log.trusted-again].
+  if (pass_posted_) RunReadyPass();
   peers_[node].dial = dial;
   OnNodeConnected(node);
 }

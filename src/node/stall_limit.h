@@ -39,6 +39,8 @@ class StallLimit {
   /// What the peers are told. It sinks as time passes, not at once: a slow disk that has just begun
   /// its next sync is no quick one.
   [[nodiscard]] Duration own_wait() const { return own_.length; }
+  /// Of a peer's own_wait(): more than a slow disk takes.
+  [[nodiscard]] bool IsHanging(Duration wait) const { return wait >= 2 * least_; }
 
   /// From `least` to nine times that. Any thread.
   [[nodiscard]] Duration get() const { return limit_.load(std::memory_order_relaxed); }

@@ -36,10 +36,12 @@ MonotonicTime Raft::RetryDeadline(MonotonicTime now, const Progress& progress) c
   if (progress.wants_snapshot) return now;
   const MonotonicTime retry_at = progress.asked_at + options_.retry_after;
   if (progress.AwaitsProbe()) return retry_at;
-  if (!progress.WasSentAll(log_.last_index())) return now;
+  const bool awaits_room = progress.AwaitsRoom() && progress.state == State::kReplicate;
+  if (!progress.WasSentAll(log_.last_index()) && !awaits_room) return now;
   if (!progress.inflights.empty()) return retry_at;
-  if (progress.commit_sent < CommitToSend()) return now;
-  return progress.OwesNews(commit_) ? retry_at : kForever;
+  if (progress.commit_sent < progress.Reachable(CommitToSend())) return now;
+  if (progress.OwesNews(progress.Reachable(commit_))) return retry_at;
+  return awaits_room ? now + options_.retry_after : kForever;  // No event tells of room.
 }
 
 }  // namespace ringfort::raft

@@ -117,7 +117,7 @@ bool Raft::HoldsWithout(const Members& next, ReplicaId lost) const {
            if (id == self_) return true;
            if (id == lost) return false;
            const auto found = leading_.progress.find(id);
-           return found != leading_.progress.end() && found->second.KeepsUp() &&
+           return found != leading_.progress.end() && found->second.TakesNewEntries() &&
                   !found->second.absent_as;
          });
 }

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -52,8 +53,13 @@ class NodeWindows {
     }
     /// Who has none awaits an answer of its own, so nobody needs to be woken when others give room
     /// back.
-    [[nodiscard]] bool has_room() const {
-      return taken_ == 0 || window_->taken < window_->limits.shared_bytes;
+    [[nodiscard]] bool has_room() const { return taken_ == 0 || !is_full(); }
+    /// Of the window.
+    [[nodiscard]] bool is_full() const {
+      return window_ != nullptr && window_->taken >= window_->limits.shared_bytes;
+    }
+    [[nodiscard]] std::size_t own_bytes() const {
+      return window_ == nullptr ? SIZE_MAX : window_->limits.own_bytes;
     }
 
    private:

@@ -23,17 +23,22 @@ class Inflights {
   void Add(LogIndex last, std::size_t bytes) {
     appends_.push_back({last, bytes});
     bytes_ += bytes;
-    share_.Set(bytes_);
+    Count();
   }
   /// Forgets the appends that end at `index` or before.
   void Acknowledge(LogIndex index) {
     while (!empty() && appends_.front().last <= index) bytes_ -= appends_.pop_front().bytes;
-    share_.Set(bytes_);
+    Count();
   }
   void Clear() {
     appends_ = {};
     bytes_ = 0;
-    share_.Set(0);
+    Count();
+  }
+  /// Room in the node's window for entries that are being read. Clear leaves it; 0 gives it back.
+  void Reserve(std::size_t bytes) {
+    reserved_bytes_ = bytes;
+    Count();
   }
 
   [[nodiscard]] bool empty() const { return appends_.empty(); }
@@ -42,14 +47,18 @@ class Inflights {
   [[nodiscard]] bool HasRoom(std::size_t bytes_max) const {
     return bytes_ < bytes_max && share_.has_room();
   }
+  [[nodiscard]] const NodeWindows::Share& share() const { return share_; }
 
  private:
   struct Append {
     LogIndex last;
     std::size_t bytes;
   };
+  void Count() { share_.Set(bytes_ + reserved_bytes_); }
+
   Fifo<Append> appends_;
   std::size_t bytes_ = 0;
+  std::size_t reserved_bytes_ = 0;
   NodeWindows::Share share_;
 };
 
@@ -65,8 +74,10 @@ struct SnapshotProgress {
   /// has the log itself.)
   std::optional<LogIndex> index;
   /// Once the follower has it: what it lacks is kept too, or it would need another snapshot at
-  /// once. That ends when it has all that is committed, and at the latest then.
+  /// once. That ends when it has all that is committed, and at the latest then [snapshot.catch-up].
   MonotonicTime catch_up_until = kNever;
+  /// The entries that it lacked when that time was set.
+  std::uint64_t lacked = 0;
   /// When the last one failed, and how long after that the next may be ordered: each order costs an
   /// export. Grows with every failure until the follower replicates again.
   MonotonicTime failed_at = kNever;
@@ -143,11 +154,15 @@ struct Progress {
   bool apply_backlog = false;
   /// Since the last tick, entries have taken a newer commit index along.
   bool commit_carried = false;
+  /// False: its disk is exhausted [node.exhausted-follower].
+  bool takes_commands = true;
 
   /// The follower's log is known to equal ours up to here, synced. Never decreases in a term.
   LogIndex match;
   /// The next entry to send. > match.
   LogIndex next;
+  /// The command that was last held back from it.
+  LogIndex held_back;
   /// The commit index last sent, and the one it last said it has.
   LogIndex commit_sent;
   LogIndex commit_known;
@@ -171,8 +186,16 @@ struct Progress {
   /// Its node says that it has no such replica, under this incarnation.
   std::optional<Incarnation> absent_as;
 
-  /// What it lacks is on its way, and what it has counts.
+  /// What it lacks is on its way, as far as it has room, and what it has counts.
   [[nodiscard]] bool KeepsUp() const { return connected && counted && state == State::kReplicate; }
+  /// Its next entry is a command, for which it has no room.
+  [[nodiscard]] bool AwaitsRoom() const { return !takes_commands && next == held_back; }
+  /// It keeps up, and can get what is appended now.
+  [[nodiscard]] bool TakesNewEntries() const { return KeepsUp() && !AwaitsRoom(); }
+  /// As much of that commit index as it can take.
+  [[nodiscard]] LogIndex Reachable(LogIndex commit) const {
+    return AwaitsRoom() && commit >= next ? next - 1 : commit;
+  }
   /// Nothing is sent to it until it answers, or the answer is overdue.
   [[nodiscard]] bool AwaitsProbe() const { return state == State::kProbe && probing; }
   /// While it does not answer, ticks would only ask it again. Appends in flight must first become
@@ -199,7 +222,11 @@ struct Progress {
   /// Whether the log is kept for it after its snapshot.
   [[nodiscard]] bool CatchesUp(MonotonicTime now) const {
     constexpr Duration kUnheardMax = std::chrono::seconds(10);
-    return now < snapshot.catch_up_until && now - heard_at < kUnheardMax;
+    return now < snapshot.catch_up_until && now - heard_at < kUnheardMax && !AwaitsRoom();
+  }
+  void EndFetch() {
+    fetching = false;
+    inflights.Reserve(0);
   }
   /// Another process may run there now.
   void ForgetConfirmation() { confirmation = {}; }
@@ -210,6 +237,7 @@ struct Progress {
   }
   /// What it says of its data. A snapshot that was begun for a damaged copy is not given up.
   void NoteData(bool is_damaged, bool wants) {
+    if (damaged && !is_damaged) snapshot.pause = Duration(0);
     damaged = is_damaged;
     // The export of a large shard takes longer than a follower holds its turn without a transfer.
     if (is_damaged && wants_snapshot && snapshot.ordered && snapshot.begun) return;

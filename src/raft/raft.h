@@ -38,9 +38,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
+#include "base/byte_budget.h"
 #include "base/fifo.h"
 #include "base/ids.h"
 #include "base/random.h"
@@ -78,6 +80,10 @@ struct Options {
   NodeWindows* node_windows = nullptr;
   /// Entries kept in memory for followers that lag; what everybody has is not kept at all.
   std::size_t cache_bytes_max = 2U << 20;
+  /// Beyond that, entries that are not applied yet may stay on a loan: from what all shards of the
+  /// node share (null: nothing), and at most so much [log.cache].
+  std::shared_ptr<ByteBudget> cache_loans = nullptr;
+  std::size_t cache_loan_bytes_max = 32U << 20;
 };
 
 /// What a replica remembers from before.
@@ -125,6 +131,9 @@ class Raft {
   void OnApplied(LogIndex index);
   /// Committed entries wait long for the state machine: a backlog, however few they are.
   void SetAppliesSlowly(bool slowly);
+  /// False: the follower is sent nothing from its next command on. Each follower of a new primary
+  /// takes them. A change counts from the next tick.
+  void SetTakesCommands(ReplicaId follower, bool takes);
   /// Entries that a Fetch asked for; empty when they could not be read (it is tried again later).
   void OnFetched(MonotonicTime now, ReplicaId follower, std::vector<Entry> entries);
   /// Instead: what the follower lacks cannot be read here any more.
@@ -349,6 +358,10 @@ class Raft {
   void Replicate(MonotonicTime now);
   void ForgetUnstored(LogIndex from);
   void ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress);
+  [[nodiscard]] std::size_t AppendBytesFor(const Progress& progress) const;
+  /// As far as the follower takes them.
+  void SendEntries(MonotonicTime now, ReplicaId follower, Progress& progress,
+                   std::vector<Entry> entries);
   [[nodiscard]] LogIndex CommitToSend() const;
   void SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
                   std::vector<Entry> entries);
@@ -357,6 +370,9 @@ class Raft {
   void CommitTo(LogIndex index);
   void RetryReplication(MonotonicTime now);
   void OrderSnapshot(MonotonicTime now, ReplicaId follower, Progress& progress);
+  /// From a snapshot on, which ends at `has`; and with each acknowledgement.
+  void BeginCatchUp(MonotonicTime now, Progress& progress, LogIndex has) const;
+  void WatchCatchUp(MonotonicTime now, Progress& progress) const;
   void BecomeSureIfCaughtUp(MonotonicTime now);
   void AcceptUpTo(LogIndex match);
   void TellAgain();
@@ -393,6 +409,7 @@ class Raft {
   HardState hard_state_;
   bool hard_state_changed_ = false;
   Log log_;
+  BudgetShare cache_loan_{options_.cache_loans.get()};
 
   Role role_ = Role::kFollower;
   ReplicaId primary_;

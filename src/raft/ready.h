@@ -16,6 +16,8 @@ struct Fetch {
   ReplicaId follower;
   LogIndex first;
   LogIndex last;
+  /// From `first` on as many as fit, but at least one.
+  std::size_t bytes_max = 0;
 };
 
 /// A follower needs what is no longer in the log: send it a snapshot.

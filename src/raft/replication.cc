@@ -57,20 +57,44 @@ void Raft::ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress
     SendAppend(now, follower, progress, {});
     return;
   }
-  while (progress.next <= log_.last_index() &&
+  while (progress.next <= log_.last_index() && !progress.AwaitsRoom() &&
          progress.inflights.HasRoom(options_.window_bytes_max)) {
-    const std::span<const Entry> entries =
-        log_.Cached(progress.next, log_.last_index(), options_.append_bytes_max);
+    const std::size_t bytes_max = AppendBytesFor(progress);
+    const std::span<const Entry> entries = log_.Cached(progress.next, log_.last_index(), bytes_max);
     if (entries.empty()) {
       progress.fetching = true;
+      progress.inflights.Reserve(bytes_max);
       next_.fetches.push_back(
-          Fetch{follower, progress.next, std::min(log_.last_index(), durable_)});
+          Fetch{follower, progress.next, std::min(log_.last_index(), durable_), bytes_max});
       return;
     }
-    SendAppend(now, follower, progress, {entries.begin(), entries.end()});
+    SendEntries(now, follower, progress, {entries.begin(), entries.end()});
     if (probe) return;
   }
   if (probe) SendAppend(now, follower, progress, {});
+}
+
+// When a node comes back, all shards have much for it at once [log.node-window].
+std::size_t Raft::AppendBytesFor(const Progress& progress) const {
+  const NodeWindows::Share& share = progress.inflights.share();
+  const bool is_small = progress.state == Progress::State::kProbe || share.is_full();
+  return std::min(options_.append_bytes_max, is_small ? share.own_bytes() : SIZE_MAX);
+}
+
+// [node.exhausted-follower]
+void Raft::SendEntries(MonotonicTime now, ReplicaId follower, Progress& progress,
+                       std::vector<Entry> entries) {
+  if (!progress.takes_commands) {
+    const auto command = std::ranges::find(entries, EntryKind::kCommand, &Entry::kind);
+    if (command != entries.end()) progress.held_back = command->index;
+    entries.erase(command, entries.end());
+    if (entries.empty() && progress.state != Progress::State::kProbe) return;
+  }
+  SendAppend(now, follower, progress, std::move(entries));
+}
+
+void Raft::SetTakesCommands(ReplicaId follower, bool takes) {
+  if (Progress* progress = FindProgress(follower)) progress->takes_commands = takes;
 }
 
 // Whatever a follower is told of, reads must find here [lease.read-applied]. So it is not told of
@@ -105,7 +129,7 @@ void Raft::SendAppend(MonotonicTime now, ReplicaId follower, Progress& progress,
 void Raft::OnFetched(MonotonicTime now, ReplicaId follower, std::vector<Entry> entries) {
   Progress* progress = FindProgress(follower);
   if (progress == nullptr || !progress->fetching) return;
-  progress->fetching = false;
+  progress->EndFetch();
   progress->asked_at = now;
   const bool wanted =
       !entries.empty() && progress->connected && progress->state != Progress::State::kQuarantined &&
@@ -113,14 +137,14 @@ void Raft::OnFetched(MonotonicTime now, ReplicaId follower, std::vector<Entry> e
       progress->next > log_.base().index &&
       log_.TermAt(entries.back().index) == std::optional<Term>(entries.back().term);
   if (!wanted) return;  // The log or the follower went another way meanwhile; a tick tries again.
-  SendAppend(now, follower, *progress, std::move(entries));
+  SendEntries(now, follower, *progress, std::move(entries));
   leading_.replicate_wanted = true;
 }
 
 void Raft::OnUnreadable(ReplicaId follower) {
   Progress* progress = FindProgress(follower);
   if (progress == nullptr || !progress->fetching) return;
-  progress->fetching = false;
+  progress->EndFetch();
   progress->BecomeSnapshot(/*makes_it=*/false);
   leading_.replicate_wanted = true;
 }
@@ -226,16 +250,19 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
       // It has one, or does without: the sender ends unheard, unless the data are to be replaced.
       progress->snapshot.ordered = progress->snapshot.ordered && progress->wants_snapshot;
       progress->snapshot.creates = false;
+      // This answer may come before the one to the snapshot's sender.
+      if (progress->snapshot.index) BeginCatchUp(now, *progress, reply.match);
     }
     if (progress->state != Progress::State::kReplicate) {
       progress->state = Progress::State::kReplicate;
       progress->probing = false;
-      progress->snapshot.pause = Duration(0);
+      // A damaged one replicates also while its snapshots fail.
+      if (!progress->damaged) progress->snapshot.pause = Duration(0);
     }
     progress->match = std::max(progress->match, reply.match);
     progress->next = std::max(progress->next, progress->match + 1);
     progress->inflights.Acknowledge(progress->match);
-    if (progress->match >= commit_) progress->snapshot.catch_up_until = kNever;  // It keeps up.
+    WatchCatchUp(now, *progress);
     progress->asked_at = now;
     progress->counted = !reply.suspect;
     progress->commit_known = std::max(progress->commit_known, reply.commit);
@@ -313,7 +340,9 @@ void Raft::RetryReplication(MonotonicTime now) {
         progress.asked_at == kNever || now - progress.asked_at >= options_.retry_after;
     // That it is sure again [log.trusted-again], or whole and fit to lead [member.damaged-primary],
     // a follower says only once; and no write may come to ask it.
-    const bool may_have_news = progress.OwesNews(commit_) || !progress.counted || damaged_;
+    const bool may_have_news =
+        progress.OwesNews(progress.Reachable(commit_)) || !progress.counted || damaged_;
+    const bool lacks_commit = progress.commit_sent < progress.Reachable(CommitToSend());
     if (progress.wants_snapshot && progress.snapshot.MayOrder(now))
       leading_.replicate_wanted = true;
     // What can no longer be sent again is not waited for.
@@ -338,13 +367,12 @@ void Raft::RetryReplication(MonotonicTime now) {
         progress.ProbeBehindInflights();
         progress.overdue_at = now;
       }
-    } else if ((progress.commit_sent < CommitToSend() && !is_busy) || (overdue && may_have_news)) {
+    } else if ((lacks_commit && !is_busy) || (overdue && may_have_news)) {
       SendAppend(now, follower, progress, {});
     }
     if (progress.AwaitsProbe()) continue;
-    if (progress.next <= log_.last_index() || progress.state == Progress::State::kProbe) {
-      leading_.replicate_wanted = true;
-    }
+    const bool takes_more = progress.next <= log_.last_index() && !progress.AwaitsRoom();
+    if (takes_more || progress.state == Progress::State::kProbe) leading_.replicate_wanted = true;
   }
 }
 
@@ -354,9 +382,16 @@ void Raft::EvictCache() {
   BoundCache();
 }
 
-// What is applied late is read from the log then, as is what a repair keeps.
+// What is applied late is read from the log then, as is what a repair keeps [log.cache].
 void Raft::BoundCache() {
-  log_.EvictTo(options_.cache_bytes_max, durable_);
+  const std::size_t own = options_.cache_bytes_max;
+  const auto beyond_own = [&] { return log_.cached_bytes() - std::min(log_.cached_bytes(), own); };
+  log_.EvictTo(own, std::min(applied_, durable_));
+  const bool may_borrow = options_.cache_loans != nullptr && log_.IsCached(applied_ + 1) &&
+                          beyond_own() <= options_.cache_loan_bytes_max;
+  if (may_borrow && cache_loan_.Cover(beyond_own())) return;
+  log_.EvictTo(own, durable_);
+  cache_loan_.Cover(0);
 }
 
 // The follower's side.

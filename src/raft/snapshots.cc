@@ -10,8 +10,7 @@ namespace {
 
 /// A snapshot that fails again and again is ordered no more rarely than this.
 constexpr Duration kSnapshotPauseMax = std::chrono::seconds(30);
-// So long, after its snapshot, a follower may take for what was written during it: another takes
-// longer, unless the follower is slower than those who write.
+// So long, after its snapshot, a follower may take to make up a quarter of what it lacks.
 constexpr Duration kCatchUpMax = std::chrono::minutes(5);
 
 }  // namespace
@@ -47,9 +46,25 @@ void Raft::OnSnapshotSent(MonotonicTime now, ReplicaId follower, LogIndex index)
   progress->snapshot.ordered = false;
   progress->next = std::max(progress->next, index + 1);
   progress->snapshot.index = index;
-  progress->snapshot.catch_up_until = now + kCatchUpMax;
+  BeginCatchUp(now, *progress, index);
   progress->unanswered = false;
   leading_.replicate_wanted = true;
+}
+
+// [snapshot.catch-up]
+void Raft::BeginCatchUp(MonotonicTime now, Progress& progress, LogIndex has) const {
+  progress.snapshot.catch_up_until = now + kCatchUpMax;
+  progress.snapshot.lacked = has < commit_ ? commit_ - has : 0;
+}
+
+void Raft::WatchCatchUp(MonotonicTime now, Progress& progress) const {
+  SnapshotProgress& snapshot = progress.snapshot;
+  if (now >= snapshot.catch_up_until) return;
+  if (progress.match >= commit_) {
+    snapshot.catch_up_until = kNever;
+  } else if (4 * (commit_ - progress.match) <= 3 * snapshot.lacked) {
+    BeginCatchUp(now, progress, progress.match);
+  }
 }
 
 void Raft::OnSnapshotFailed(MonotonicTime now, ReplicaId follower) {

@@ -24,7 +24,7 @@ Status Raft::TransferTo(MonotonicTime now, ReplicaId target) {
                   Effect::kNotApplied);
   }
   const Progress* progress = FindProgress(target);
-  const bool follows = progress != nullptr && progress->KeepsUp();
+  const bool follows = progress != nullptr && progress->TakesNewEntries();
   // [lease.transfer-not-early]: the next primary would not know of the promises to the one before.
   if (!serving() || now < leading_.commit_from || leading_.transfer || !follows) {
     return Status(Code::kUnavailable, "the role cannot be handed over now (try again soon)",
@@ -80,7 +80,8 @@ bool Raft::MayRegainLease(MonotonicTime now) const {
   });
   return !sends_snapshot && QuorumHolds(members(), [&](ReplicaId id) {
     const auto progress = leading_.progress.find(id);
-    return id == self_ || (progress != leading_.progress.end() && progress->second.KeepsUp());
+    return id == self_ ||
+           (progress != leading_.progress.end() && progress->second.TakesNewEntries());
   });
 }
 
@@ -93,7 +94,7 @@ ReplicaId Raft::BestSuccessor(const std::function<bool(const Member&)>& may_lead
       const auto found = leading_.progress.find(voter.id);
       if (found == leading_.progress.end() || (may_lead && !may_lead(voter))) continue;
       const Progress& progress = found->second;
-      if (!progress.KeepsUp() || progress.absent_as || progress.damaged) continue;
+      if (!progress.TakesNewEntries() || progress.absent_as || progress.damaged) continue;
       const bool is_close = progress.match + kBacklogEntriesMax >= commit_;
       const std::pair rank(is_close && !progress.apply_backlog, progress.match);
       if (progress.match == LogIndex() || rank <= best_rank) continue;

@@ -140,13 +140,13 @@ bool Replica::MayApplyLater() const {
 
 bool Replica::AppliesLate() {
   const LogIndex due = std::exchange(was_applicable_, raft_.applicable());
-  return raft_.applied() < due && !apply_blocked_ && raft_.MayVote();
+  return raft_.applied() < due && !IsApplyHeld() && raft_.MayVote();
 }
 
 void Replica::TickApply(MonotonicTime now) {
   if (CanApply() && now >= turned_at_ + kQuietBeforeTick) apply_due_ = true;
   // Damage has its own rules.
-  apply_lag_.Look(raft_.applied(), apply_blocked_ ? LogIndex() : raft_.applicable(), now);
+  apply_lag_.Look(raft_.applied(), IsApplyHeld() ? LogIndex() : raft_.applicable(), now);
   raft_.SetAppliesSlowly(std::max(apply_lag_.lately(), host_->store_stalled_for()) >
                          options_.raft.election_timeout / 2);
   HandOverWhenStalled(now);

@@ -3,7 +3,6 @@
 // the log names the new data, begins at what they hold, and repeats the few entries above.
 #include <algorithm>
 #include <iterator>
-#include <limits>
 #include <utility>
 
 #include "replica/replica.h"
@@ -112,7 +111,7 @@ void Replica::FinishRepair(const std::shared_ptr<Repair>& finished) {
   // A newer release wrote it: nothing is applied before it is understood.
   if (repair.status.code() == Code::kUnsupported) return host_->OnFatal(repair.status);
   if (!repair.status.ok()) return DropImport(repair.status);
-  if (applying_in_pool_) return;  // Again, when that has ended.
+  if (applying_in_pool_) return;  // It has led meanwhile. Again, when that has ended.
   std::shared_ptr<Import> import = import_;
   import->base = {import->machine->applied().index, import->machine->applied().term, {}};
   if (!CanInstall(*import)) return DropImport(Status::Ok());
@@ -123,14 +122,14 @@ void Replica::FinishRepair(const std::shared_ptr<Repair>& finished) {
   if (read_to < log.last_index()) {
     if (!log.IsCached(read_to + 1)) return ReadRestOfLog(finished);
     const auto newer =
-        log.Cached(read_to + 1, log.last_index(), std::numeric_limits<std::size_t>::max());
+        log.Cached(read_to + 1, log.last_index(), kRepeatedBytesMax - repair.above_bytes);
     above.insert(above.end(), newer.begin(), newer.end());
   }
   const bool agree = std::ranges::all_of(above, [&](const raft::Entry& entry) {
     return log.TermAt(entry.index) == std::optional<Term>(entry.term);
   });
   if (!agree || import->base.index + above.size() != log.last_index()) {
-    return host_->Wake(this);  // The log went on, or another way: again, by a tick.
+    return host_->Wake(this);  // The log went far, or another way: again, by a tick.
   }
   import_.reset();
   Install(*import, std::move(above));

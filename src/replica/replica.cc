@@ -141,6 +141,9 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
 
 void Replica::Tick(MonotonicTime now) {
   if (stopped_) return;
+  for (const auto& [id, progress] : raft_.progress()) {
+    raft_.SetTakesCommands(id, host_->RoomOf(NodeOf(id)) != storage::DiskRoom::kExhausted);
+  }
   raft_.Tick(now);
   RunSenders();
   receiver_->Tick(raft_.term());
@@ -400,23 +403,22 @@ void Replica::CarryOut(raft::Ready&& ready, MonotonicTime now, Effects* effects)
 
 void Replica::Fetch(const raft::Fetch& fetch) {
   auto read = std::make_shared<Result<std::vector<raft::Entry>>>(std::vector<raft::Entry>());
-  InPool(
-      [this, self = shared_from_this(), fetch, read] {
-        *read = log_->Read(shard_, fetch.first, fetch.last, options_.raft.append_bytes_max);
-      },
-      [this, self = shared_from_this(), fetch, read] {
-        if (read->status().code() == Code::kCorruption) {
-          // It will not read better the next time.
-          host_->Say(*this, "a follower is sent all data, since its entries cannot be read here: " +
-                                read->status().message());
-          raft_.OnUnreadable(fetch.follower);
-        } else {
-          raft_.OnFetched(host_->Now(), fetch.follower,
-                          read->ok() ? *std::move(*read) : std::vector<raft::Entry>());
-        }
-        host_->Wake(this);
-      },
-      Pool::kLog);
+  InPool([this, self = shared_from_this(), fetch,
+          read] { *read = log_->Read(shard_, fetch.first, fetch.last, fetch.bytes_max); },
+         [this, self = shared_from_this(), fetch, read] {
+           if (read->status().code() == Code::kCorruption) {
+             // It will not read better the next time.
+             host_->Say(*this,
+                        "a follower is sent all data, since its entries cannot be read here: " +
+                            read->status().message());
+             raft_.OnUnreadable(fetch.follower);
+           } else {
+             raft_.OnFetched(host_->Now(), fetch.follower,
+                             read->ok() ? *std::move(*read) : std::vector<raft::Entry>());
+           }
+           host_->Wake(this);
+         },
+         Pool::kLog);
 }
 
 void Replica::Send(std::vector<raft::Message>&& messages, Effects* effects) const {

@@ -268,6 +268,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void SendSnapshot(const raft::SnapshotOrder& order);
   void OnSnapshotDone(ReplicaId follower, const Status& status, const raft::LogBase& base);
   [[nodiscard]] bool IsExhausted(ReplicaId follower) const;
+  [[nodiscard]] bool LacksRoomForSnapshot(ReplicaId follower) const;
   void RunSenders();
   std::unique_ptr<SnapshotReceiver> MakeReceiver();
   void OpenImported(const raft::LogBase& base, storage::Generation generation);
@@ -361,8 +362,12 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void HandOverWhenStalled(MonotonicTime now);
   void ApplyOrQueue(MonotonicTime now, Effects* effects);
   void ApplyCommitted();
+  /// By damage, or for a repair, which ends only between two applies [member.repair-in-place].
+  [[nodiscard]] bool IsApplyHeld() const {
+    return apply_blocked_ || (repairs_in_pool_ && raft_.role() != raft::Role::kPrimary);
+  }
   [[nodiscard]] bool CanApply() const {
-    return raft_.applicable() > raft_.applied() && !applying_in_pool_ && !apply_blocked_;
+    return raft_.applicable() > raft_.applied() && !applying_in_pool_ && !IsApplyHeld();
   }
   [[nodiscard]] bool IsApplyAwaited() const;
   [[nodiscard]] bool MayApplyLater() const;

@@ -49,20 +49,33 @@ bool Replica::IsExhausted(ReplicaId follower) const {
   return host_->RoomOf(NodeOf(follower)) == storage::DiskRoom::kExhausted;
 }
 
+// A snapshot may fit on a disk that counts as full, so it is tried a few times, and then seldom. A
+// damaged follower learns only by its refusals that it lacks room [snapshot.put-off].
+bool Replica::LacksRoomForSnapshot(ReplicaId follower) const {
+  const storage::DiskRoom room = host_->RoomOf(NodeOf(follower));
+  if (room != storage::DiskRoom::kFull) return room == storage::DiskRoom::kExhausted;
+  const raft::Progress* progress = ProgressOf(follower);
+  constexpr Duration kPauseForAFullDisk = std::chrono::minutes(10);
+  const Duration pause_after_three_failures = 4 * options_.raft.retry_after;
+  return progress != nullptr && !progress->damaged &&
+         progress->snapshot.pause >= pause_after_three_failures &&
+         host_->Now() - progress->snapshot.failed_at < kPauseForAFullDisk;
+}
+
 void Replica::SendSnapshot(const raft::SnapshotOrder& order) {
   const ReplicaId to = order.follower;
   // A damaged follower asks again and again, and says itself what it lacks.
   if (const raft::Progress* progress = ProgressOf(to);
-      progress != nullptr && !progress->damaged && IsExhausted(to)) {
+      progress != nullptr && !progress->damaged && LacksRoomForSnapshot(to)) {
     host_->Say(*this, "a snapshot for node " + std::to_string(NodeOf(to).value()) +
-                          " is put off: that node's disk is exhausted");
+                          " is put off: that node's disk has no room");
   }
   SnapshotSender::Services services;
   services.now = [this] { return host_->Now(); };
   services.run_in_pool = RunnerIn(Pool::kChunks);
   services.run_long = RunnerIn(Pool::kWholeShards);
   services.take_slot = [this, to]() -> std::shared_ptr<const void> {
-    if (IsExhausted(to)) return nullptr;
+    if (LacksRoomForSnapshot(to)) return nullptr;
     std::shared_ptr<const void> turn = host_->TakeSnapshotSlot(NodeOf(to));
     // From now on, not from when all files were read: else the log may be cut beyond them.
     if (turn != nullptr) raft_.OnSnapshotStarted(to, raft_.applied());

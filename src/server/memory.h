@@ -21,8 +21,8 @@ struct MemoryShares {
   std::uint64_t write_buffer_bytes = 0;
   /// Requests and answers of all clients.
   std::uint64_t client_bytes = 0;
-  /// What waits for one peer on its bulk lane; all peers share four times as much. Also the window
-  /// of entries for one peer [log.node-window].
+  /// What waits for one peer on its bulk lane; all peers share four times as much. A third of it
+  /// is the window of entries for one peer [log.node-window].
   std::uint64_t peer_outbox_bytes = 0;
   /// The newest entries of all logs.
   std::uint64_t log_cache_bytes = 0;

@@ -38,16 +38,20 @@ Result<std::unique_ptr<Server>> Server::Start(const ServerFlags& flags, Services
 node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   node::NodeOptions options;
   raft::Options& raft = options.replica.raft;
-  raft.cache_bytes_max = std::clamp<std::uint64_t>(flags_.memory.log_cache_bytes / (shards + 1),
-                                                   kLogCacheLeast, raft.cache_bytes_max);
+  const std::uint64_t half_of_cache = flags_.memory.log_cache_bytes / 2;  // [log.cache]
+  raft.cache_bytes_max =
+      std::clamp<std::uint64_t>(half_of_cache / (shards + 1), kLogCacheLeast, raft.cache_bytes_max);
+  raft.cache_loans = std::make_shared<ByteBudget>(half_of_cache);
   raft.election_timeout = flags_.election_timeout;
   raft.lease = flags_.lease;
   raft.lease_reads = flags_.lease_reads;
-  options.node_window.shared_bytes = flags_.memory.peer_outbox_bytes;
+  // An outbox counts all that it has begun to write, also what is acknowledged by now: up to two
+  // windows. The rest is for what no window counts [log.node-window].
+  options.node_window.shared_bytes = flags_.memory.peer_outbox_bytes / 3;
   options.liveness.lease = flags_.lease;
   options.liveness.interval = flags_.heartbeat_interval;
   options.shard_loop.watch_interval = 2 * flags_.heartbeat_interval;
-  // The windows of four peers.
+  // What four peers may have waiting for this node.
   options.shard_loop.unstored_bytes_max = std::max<std::uint64_t>(
       4 * flags_.memory.peer_outbox_bytes / static_cast<std::uint64_t>(flags_.io_threads),
       kUnstoredBytesLeast);

@@ -56,6 +56,12 @@ void SimLoop::Run(env::Task task) {
   events_->At(busy_until_, process_, "post", std::move(task));
 }
 
+// As on a real loop, what is posted meanwhile may come first.
+void SimLoop::Defer(env::Task task) {
+  if (!random_.OneIn(4)) return Post(std::move(task));
+  Post([this, task = std::move(task)]() mutable { Post(std::move(task)); });
+}
+
 void SimLoop::PostAfterOthers(env::Task task) {
   RunAt(Now() + Between(random_, Duration(0), std::chrono::milliseconds(2)), std::move(task));
 }

@@ -47,6 +47,7 @@ class SimLoop final : public env::Loop {
 
   void Post(env::Task task) override;
   void PostAfterOthers(env::Task task) override;
+  void Defer(env::Task task) override;
   [[nodiscard]] MonotonicTime Now() const override { return clock_->Now(); }
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;
   void Cancel(env::TimerId timer) override { pending_.erase(timer); }

@@ -492,6 +492,18 @@ TEST_F(LivenessTest, TellsOfTheRoomOnItsDisksAndHearsOfTheirs) {
   EXPECT_EQ(liveness_->RoomOf(NodeId(2)), storage::DiskRoom::kEnough);
 }
 
+// [snapshot.put-off]
+TEST_F(LivenessTest, HearsThatTheLogOfAPeerHangs) {
+  liveness_->Start();
+  proto::Heartbeat beat = Beat(1, 1, Leads{});
+  for (const std::uint32_t wait_ms : {1800, 500}) {
+    beat.set_log_wait_ms(wait_ms);
+    Answer(beat);
+    EXPECT_EQ(liveness_->IsLogHanging(NodeId(2)), wait_ms == 1800);
+    EXPECT_FALSE(liveness_->IsLogHanging(NodeId(3)));
+  }
+}
+
 // [liveness.held-ack]
 TEST_F(LivenessTest, AnAnswerWithoutNewsTravelsWithTheNextHeartbeat) {
   liveness_->Start();

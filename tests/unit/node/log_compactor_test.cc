@@ -39,7 +39,7 @@ class CountedData final : public storage::ShardData {
   storage::Applied applied() const override { return {}; }
   Result<storage::Applied> flushed_applied() const override {
     ++asked;
-    return storage::Applied();
+    return flushed;
   }
   Status Flush() override {
     ++flushes;
@@ -48,6 +48,7 @@ class CountedData final : public storage::ShardData {
   }
   std::uint64_t size_bytes() const override { return 0; }
 
+  storage::Applied flushed;
   int flushes = 0;
   mutable int asked = 0;
   bool fails = false;
@@ -190,6 +191,15 @@ TEST_F(LogCompactorTest, AFullLogThatStaysAsItIsGetsEveryRound) {
   Start(1);
   loop_.Pass(9950ms);
   EXPECT_EQ(data_[0]->asked, 100);
+}
+
+// The run: a damaged replica waited for its repair, and got a table a second that nobody merged.
+TEST_F(LogCompactorTest, WhoKeepsWhatIsFlushedIsNotFlushedAgain) {
+  log_.usage_now = {1001, {ShardId(0), ShardId(1)}};
+  Start(2);
+  data_[1]->flushed = {LogIndex(7), Term(1)};
+  loop_.Pass(4950ms);
+  EXPECT_THAT(Flushes(), ElementsAre(5, 1));
 }
 
 TEST_F(LogCompactorTest, AFullLogFlushesWhoHoldsTheOldestSegment) {

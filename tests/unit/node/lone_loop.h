@@ -170,7 +170,7 @@ class LoneLoop {
       removed_.push_back(why);
     };
     services.drop_data = [](storage::ShardStore::Name, const std::weak_ptr<storage::ShardData>&) {};
-    services.take_snapshot_slot = [] { return std::make_shared<const char>(); };
+    services.take_snapshot_slot = [](NodeId) { return std::make_shared<const char>(); };
     services.take_snapshot_bytes = [](std::size_t) { return Duration(0); };
     services.send_to_all = [this](const proto::PeerMessage&) { ++questions_; };
     services.room_of = [this](NodeId node) {

@@ -11,6 +11,22 @@ namespace {
 using namespace std::chrono_literals;  // NOLINT: tests only
 using RaftKind = proto::RaftMessage::BodyCase;
 
+// [log.trusted-again]. The run: an append that confirmed a suspect follower waited for the end of
+// the turn. The news of that node's next process came first, which then got the confirmation.
+TEST(ANewLink, CarriesNoAppendThatWasMadeBeforeIt) {
+  LoneLoop world;
+  world.Lead();
+  world.loop().Pass(100ms);
+  (void)world.Sent(RaftKind::kAppendRequest);
+  world.replica().OnReportedNotFollowing(Peer(2), world.raft().term(), LoneLoop::MemberOn(2),
+                                         world.loop().Now(), world.loop().Now());
+  ASSERT_TRUE(world.raft().HasReady());
+  world.transport().links[NodeId(2)] = env::DialNumber(9);
+  world.shards().OnLinked(NodeId(2), env::DialNumber(9));
+  world.loop().RunTasks();
+  EXPECT_EQ(world.Sent(RaftKind::kAppendRequest), 1) << "only the probe of the new link";
+}
+
 /// Node 2 leads in term 3 and beats; the shard is silent.
 class QuiescedFollower : public testing::Test {
  protected:

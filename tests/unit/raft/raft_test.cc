@@ -39,13 +39,15 @@ class Core : public testing::Test {
     for (std::uint32_t id = 1; id <= 3; ++id) {
       restored.base.members.voters.push_back({ReplicaId(id), NodeId(id), {}});
     }
-    raft_.emplace(Options{.node_windows = &windows_}, ReplicaId(1), restored, Random(1), now_);
+    const Options options{.node_windows = &windows_, .cache_loans = loans_};
+    raft_.emplace(options, ReplicaId(1), restored, Random(1), now_);
   }
 
   void Carry() {
     while (raft_->HasReady()) {
       const Ready ready = raft_->TakeReady(now_);
       if (!ready.messages_after_sync.empty()) said_ = ready.messages_after_sync.back();
+      fetches_.insert(fetches_.end(), ready.fetches.begin(), ready.fetches.end());
       if (ready.persist_id != 0) raft_->OnPersisted(now_, ready.persist_id);
     }
     if (raft_->applicable() > raft_->applied()) raft_->OnApplied(raft_->applicable());
@@ -66,10 +68,41 @@ class Core : public testing::Test {
     reply.accepted = true;
     reply.match = LogIndex(match);
     reply.last_index = LogIndex(match);
+    reply.commit = std::min(raft_->commit(), LogIndex(match));
     Hear(from, Term(1), reply);
+  }
+  /// It leads, may commit, and both followers keep up.
+  void Serve() {
+    BecomePrimary();
+    now_ += milliseconds(300);
+    Acknowledge(2, 1);
+    Acknowledge(3, 1);
+  }
+  void Propose(std::size_t bytes) {
+    ASSERT_TRUE(raft_->Propose(now_, {SharedBytes(std::string(bytes, 'v'))}));
+    Carry();
+  }
+  /// Follower 3 lacks entries 2 to 5, of 1 MiB each. The first is no longer in memory.
+  void LeaveOneBehind() {
+    Serve();
+    raft_->OnProcessDown(ReplicaId(3));
+    for (std::uint64_t index = 2; index <= 5; ++index) {
+      Propose(1 << 20);
+      Acknowledge(2, index);
+    }
+  }
+  void AnswerFetch() {
+    const Entry entry{Term(1), fetches_.back().first, EntryKind::kCommand, SharedBytes("v")};
+    raft_->OnFetched(now_, fetches_.back().follower, {entry});
+    Carry();
+  }
+  [[nodiscard]] LogIndex SentTo(std::uint32_t id) const {
+    return raft_->progress().at(ReplicaId(id)).next - 1;
   }
 
   MonotonicTime now_{milliseconds(1000)};
+  const std::shared_ptr<ByteBudget> loans_ = std::make_shared<ByteBudget>(8 << 20);
+  std::vector<Fetch> fetches_;
   NodeWindows windows_{{.own_bytes = 10'000, .shared_bytes = 1 << 20}};
   std::optional<Raft> raft_;
   std::optional<Message> said_;  ///< The last message that had to wait for a sync.
@@ -83,22 +116,90 @@ TEST_F(Core, SharesAWindowWithTheOtherShardsOfItsNode) {
   NodeWindows::Share other = windows_.ShareOf(NodeId(2));
   other.Set(1 << 20);
   ASSERT_TRUE(other.has_room());
-  for (int i = 0; i < 10; ++i) {
-    ASSERT_TRUE(raft_->Propose(now_, {SharedBytes(std::string(8000, 'v'))}));
-    Carry();
-  }
-  const auto sent_to = [this](std::uint32_t id) {
-    return raft_->progress().at(ReplicaId(id)).next - 1;
-  };
-  EXPECT_EQ(sent_to(2), LogIndex(4));
-  EXPECT_EQ(sent_to(3), LogIndex(11)) << "each node has its own";
+  for (int i = 0; i < 10; ++i) Propose(8000);
+  EXPECT_EQ(SentTo(2), LogIndex(4));
+  EXPECT_EQ(SentTo(3), LogIndex(11)) << "each node has its own";
   other.Set(2 << 20);
   Acknowledge(2, 4);
-  EXPECT_EQ(sent_to(2), LogIndex(11)) << "one append goes however full it is";
-  other.Set(1 << 20);
+  EXPECT_EQ(SentTo(2), LogIndex(6)) << "small appends go however full it is";
+  other.Set((1 << 20) + 5000);
   EXPECT_FALSE(other.has_room());
   raft_->StepDown(now_);
   EXPECT_TRUE(other.has_room());
+}
+
+// [log.node-window]
+TEST_F(Core, ProbesWithLittleAndCountsWhatIsBeingRead) {
+  LeaveOneBehind();
+  NodeWindows::Share other = windows_.ShareOf(NodeId(3));
+  other.Set(900'000);
+  raft_->OnConnected(now_, ReplicaId(3));
+  Carry();
+  ASSERT_EQ(fetches_.size(), 1U);
+  EXPECT_EQ(fetches_.back().bytes_max, 10'000U);
+  AnswerFetch();
+  Acknowledge(3, 2);
+  ASSERT_EQ(fetches_.size(), 2U);
+  EXPECT_EQ(fetches_.back().bytes_max, Options().append_bytes_max);
+  EXPECT_FALSE(other.has_room());
+  raft_->OnFetched(now_, ReplicaId(3), {});
+  EXPECT_TRUE(other.has_room());
+}
+
+// [node.exhausted-follower]
+TEST_F(Core, ReadsNothingAgainForAFollowerWithoutRoom) {
+  LeaveOneBehind();
+  raft_->SetTakesCommands(ReplicaId(3), false);
+  raft_->OnConnected(now_, ReplicaId(3));
+  Carry();
+  AnswerFetch();
+  for (int tick = 0; tick < 20; ++tick) {
+    Acknowledge(2, 5);
+    Acknowledge(3, 1);
+    now_ += milliseconds(100);
+    raft_->Tick(now_);
+    Carry();
+  }
+  EXPECT_EQ(fetches_.size(), 1U);
+  EXPECT_EQ(SentTo(3), LogIndex(1));
+  EXPECT_EQ(raft_->NextDeadline(now_), now_ + Options().retry_after) << "it looks for room again";
+
+  raft_->SetTakesCommands(ReplicaId(3), true);
+  raft_->Tick(now_);
+  Carry();
+  ASSERT_EQ(fetches_.size(), 2U);
+  AnswerFetch();
+  EXPECT_EQ(SentTo(3), LogIndex(2));
+}
+
+TEST_F(Core, SendsAFollowerWithoutRoomWhatComesBeforeACommand) {
+  BecomePrimary();
+  raft_->SetTakesCommands(ReplicaId(3), false);
+  Propose(100);
+  Acknowledge(3, 0);
+  EXPECT_EQ(SentTo(3), LogIndex(1));
+}
+
+// [log.cache]
+TEST_F(Core, KeepsALargeEntryUntilItIsApplied) {
+  Serve();
+  Propose(3 << 20);
+  EXPECT_TRUE(raft_->log().IsCached(LogIndex(2)));
+  EXPECT_GT(loans_->used(), 0U);
+  Acknowledge(2, 2);
+  EXPECT_FALSE(raft_->log().IsCached(LogIndex(2)));
+  EXPECT_EQ(loans_->used(), 0U);
+}
+
+TEST_F(Core, GivesItsLoanBackWhenThatIsNotEnough) {
+  Serve();
+  for (int i = 0; i < 3; ++i) Propose(3 << 20);
+  EXPECT_TRUE(raft_->log().IsCached(LogIndex(2)));
+  for (int i = 0; i < 2; ++i) {
+    Propose(3 << 20);
+    EXPECT_LE(raft_->log().cached_bytes(), Options().cache_bytes_max);
+    EXPECT_EQ(loans_->used(), 0U);
+  }
 }
 
 // Raft paper, section 5.4.1. A pre-vote refuses such a candidate first; the vote must not rely on
@@ -218,12 +319,8 @@ TEST_F(Core, ASuspectOneWaitsFromWhenItFellSilent) {
 
 // It was applied before the slower follower had it, and an idle shard applies nothing more.
 TEST_F(Core, KeepsNoEntryThatAllHave) {
-  BecomePrimary();
-  now_ += milliseconds(300);
-  Acknowledge(2, 1);
-  Acknowledge(3, 1);
-  ASSERT_TRUE(raft_->Propose(now_, {SharedBytes(std::string(8000, 'v'))}));
-  Carry();
+  Serve();
+  Propose(8000);
   Acknowledge(2, 2);
   ASSERT_EQ(raft_->applied(), LogIndex(2));
   EXPECT_TRUE(raft_->log().IsCached(LogIndex(2)));

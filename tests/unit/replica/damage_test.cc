@@ -321,6 +321,30 @@ TEST_F(RepairedFollower, KeepsEveryEntryAboveTheSnapshotAndItsCommit) {
   EXPECT_TRUE(follower_.repair_slots.Take() != nullptr) << "the next copy has its turn";
 }
 
+// The run: whenever a round of the repair ended, an apply to the old data was in the pool. It began
+// anew, with one more flush, for as long as large writes came.
+TEST_F(RepairedFollower, IsRepairedWhileLargeWritesKeepComing) {
+  follower_.replica().OnDamaged({Code::kCorruption, "a block cannot be read"});
+  Append(3, {EntryAt(4)});
+  PassAndSettle();
+  SendSnapshot(4);
+  for (std::uint64_t i = 5; i < 55 && Core().damaged(); ++i) {
+    const raft::Entry large =
+        EntryOf(LogIndex(i), replica::Write({2, i - 2}, {Put("k", std::string(70'000, 'v'))}));
+    follower_.Hear(1, Term(1),
+                   raft::AppendRequest{
+                       LogIndex(i - 1), Term(1), LogIndex(i), {large}, LogIndex(), LogIndex()});
+    follower_.Move(20ms);
+    follower_.RunReadyPasses();
+    follower_.Sync();
+    follower_.RunReadyPasses();
+    follower_.RunPool();
+  }
+  EXPECT_FALSE(Core().damaged());
+  PassAndSettle();
+  EXPECT_EQ(Applied(), Core().log().last_index());
+}
+
 TEST_F(RepairedFollower, AStopEndsTheReplayAndLeavesTheLog) {
   MeetDamage();
   for (std::uint64_t i = 5; i <= 7; ++i) Write(i);

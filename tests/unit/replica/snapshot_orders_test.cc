@@ -96,6 +96,23 @@ class SnapshotOrders : public testing::Test {
   LoneReplica primary_;
 };
 
+// [node.exhausted-follower]
+TEST_F(SnapshotOrders, AnExhaustedFollowerGetsCommandsOnlyOnceItHasRoom) {
+  const auto sent_to_it = [this] {
+    return raft().progress().at(LoneReplica::MemberOn(3)).next - 1;
+  };
+  Write(1);
+  primary_.Acknowledge(3);
+  primary_.rooms[NodeId(3)] = storage::DiskRoom::kExhausted;
+  Pass(40ms);
+  const LogIndex before = raft().log().last_index();
+  Write(3);
+  EXPECT_EQ(sent_to_it(), before);
+  primary_.rooms[NodeId(3)] = storage::DiskRoom::kFull;
+  Pass(40ms);
+  EXPECT_EQ(sent_to_it(), raft().log().last_index());
+}
+
 // Run: C is exhausted, takes no commands and falls behind; the log is cut. Each order of a snapshot
 // read all files of the shard, C refused it, and 150 ms later it was ordered again.
 TEST_F(SnapshotOrders, AnExhaustedFollowerCostsNoExport) {
@@ -108,6 +125,25 @@ TEST_F(SnapshotOrders, AnExhaustedFollowerCostsNoExport) {
   EXPECT_LE(PassUntilExport(), 200ms) << "to wait was no failure";
   EXPECT_EQ(primary_.exports(), 1U) << "it has room again";
   EXPECT_THAT(primary_.said, testing::ElementsAre(testing::HasSubstr("node 3 is put off")));
+}
+
+// [snapshot.put-off]. Run: each of C's shards was read whole every 30 s, and refused.
+TEST_F(SnapshotOrders, AFullFollowerCostsThreeExports) {
+  primary_.rooms[NodeId(3)] = storage::DiskRoom::kFull;
+  Write(3);
+  CompactUnderPressure();
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_LT(PassUntilExport(), 1s);
+    ExportAndRefuse();
+  }
+  Pass(599s);
+  EXPECT_EQ(primary_.exports(), 0U);
+  ASSERT_LT(PassUntilExport(), 2s) << "the shard may have become small enough";
+  ExportAndRefuse();
+  Pass(40s);
+  EXPECT_EQ(primary_.exports(), 0U);
+  primary_.rooms[NodeId(3)] = storage::DiskRoom::kEnough;
+  EXPECT_LE(PassUntilExport(), 200ms);
 }
 
 // Run: C has the last chunk, and its install waits for room. It answered all the time, so the
@@ -241,6 +277,34 @@ TEST_F(SnapshotOrders, WhatWasWrittenMeanwhileIsKeptUntilTheFollowerHasIt) {
   Write(3);
   CompactUnderPressure();
   EXPECT_EQ(log_begin(), raft().applied()) << "it keeps up, or it does not: no more is kept";
+}
+
+// [snapshot.catch-up]. Run: both answers come in one read. That of Raft is delivered at once, and
+// the one to the sender is posted.
+TEST_F(SnapshotOrders, ItIsKeptAlsoWhereRaftHearsOfTheInstallFirst) {
+  Write(3);
+  CompactUnderPressure();
+  PassUntilExport();
+  const LogIndex base = raft().applied();
+  proto::SnapshotMessage answer = Export();
+  Write(3);
+  CatchUp(base);
+  answer.mutable_ack()->set_installed(true);
+  Answer(answer);
+  CompactUnderPressure();
+  EXPECT_EQ(log_begin(), base);
+}
+
+TEST_F(SnapshotOrders, ItIsKeptForAsLongAsTheFollowerGains) {
+  const auto [base, end] = InstallUnderLoad();
+  for (LogIndex match = base; match < end; match = match + 1) {
+    for (Duration time{0}; time < 3min; time += 5s) {
+      CatchUp(match);
+      Pass(5s);
+    }
+    CompactUnderPressure();
+    EXPECT_EQ(log_begin(), match);
+  }
 }
 
 TEST_F(SnapshotOrders, NothingIsKeptForWhoFallsSilentAfterItsSnapshot) {
