@@ -350,13 +350,9 @@ class Raft {
   void OnTimeoutNow(MonotonicTime now, const Message& message);
 
   // replication.cc and snapshots.cc
-  void OnAppendRequest(MonotonicTime now, const Message& message, const AppendRequest& request);
   void OnAppendReply(MonotonicTime now, const Message& message, const AppendReply& reply);
-  [[nodiscard]] bool Contradicts(const AppendRequest& request) const;
-  void Refuse(const AppendRequest& request, bool diverged);
   void AppendOwn(std::vector<Entry> entries);
   void Replicate(MonotonicTime now);
-  void ForgetUnstored(LogIndex from);
   void ReplicateTo(MonotonicTime now, ReplicaId follower, Progress& progress);
   [[nodiscard]] std::size_t AppendBytesFor(const Progress& progress) const;
   /// As far as the follower takes them.
@@ -373,13 +369,19 @@ class Raft {
   /// From a snapshot on, which ends at `has`; and with each acknowledgement.
   void BeginCatchUp(MonotonicTime now, Progress& progress, LogIndex has) const;
   void WatchCatchUp(MonotonicTime now, Progress& progress) const;
-  void BecomeSureIfCaughtUp(MonotonicTime now);
-  void AcceptUpTo(LogIndex match);
   void TellAgain();
   [[nodiscard]] bool HasApplyBacklog() const;
   [[nodiscard]] LogIndex HeldByAll() const;
   void EvictCache();
   void BoundCache();
+
+  // following.cc
+  void OnAppendRequest(MonotonicTime now, const Message& message, const AppendRequest& request);
+  [[nodiscard]] bool Contradicts(const AppendRequest& request) const;
+  void Refuse(const AppendRequest& request, bool diverged);
+  void ForgetUnstored(LogIndex from);
+  void AcceptUpTo(LogIndex match);
+  void BecomeSureIfCaughtUp(MonotonicTime now);
 
   // reads.cc
   void OnReadProbe(MonotonicTime now, const Message& message, const ReadProbe& probe);

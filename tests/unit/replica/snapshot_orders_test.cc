@@ -70,13 +70,14 @@ class SnapshotOrders : public testing::Test {
     Answer(answer);
   }
   /// Node 3 gets a snapshot, during which others write: where it ends, and where the log does.
-  std::pair<LogIndex, LogIndex> InstallUnderLoad() {
+  std::pair<LogIndex, LogIndex> InstallUnderLoad(bool raft_hears_first = false) {
     Write(3);
     CompactUnderPressure();
     PassUntilExport();
     const LogIndex base = raft().applied();
     proto::SnapshotMessage answer = Export();
     Write(3);
+    if (raft_hears_first) CatchUp(base);
     answer.mutable_ack()->set_installed(true);
     Answer(answer);
     return {base, raft().applied()};
@@ -282,15 +283,7 @@ TEST_F(SnapshotOrders, WhatWasWrittenMeanwhileIsKeptUntilTheFollowerHasIt) {
 // [snapshot.catch-up]. Run: both answers come in one read. That of Raft is delivered at once, and
 // the one to the sender is posted.
 TEST_F(SnapshotOrders, ItIsKeptAlsoWhereRaftHearsOfTheInstallFirst) {
-  Write(3);
-  CompactUnderPressure();
-  PassUntilExport();
-  const LogIndex base = raft().applied();
-  proto::SnapshotMessage answer = Export();
-  Write(3);
-  CatchUp(base);
-  answer.mutable_ack()->set_installed(true);
-  Answer(answer);
+  const LogIndex base = InstallUnderLoad(/*raft_hears_first=*/true).first;
   CompactUnderPressure();
   EXPECT_EQ(log_begin(), base);
 }
