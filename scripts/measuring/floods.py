@@ -62,6 +62,12 @@ def Puts(*words):
     return lambda cluster, who: cluster.Under(["put", "--prefix=flood/", "--warmup=1ms", who, *words])
 
 
+def HotKey(cluster, who):
+    words = [who, "--prefix=flood/", "--keys=1"]
+    cluster.Load("get", *words)
+    return cluster.Under(["get", *words, "--phase=run", "--warmup=1ms", "--outstanding=16000", "--clients=2"])
+
+
 LARGE = Puts("--value_bytes=1000000", "--outstanding=8", "--keys=200")
 # Name: the nodes' flags, and the flood. One at a fixed rate comes every 2 ms, or its generator would fill the machine by itself.
 FLOODS = {
@@ -75,6 +81,8 @@ FLOODS = {
     "1 MB puts, limit 8 MiB/s": ("--client_mb_per_s=8", LARGE),
     "1 MB puts, no limit": ("", LARGE),
     "small puts, no limit": ("", Puts()),
+    "gets of one key": ("", HotKey),
+    "gets of one key, 4 loops": ("--io_threads=4", HotKey),
 }
 
 

@@ -14,6 +14,8 @@ COLUMNS = {"sends": (("enter_sendto", "enter_sendmsg"), None),
            "empty_receives": (("exit_recvfrom", "exit_recvmsg"), EMPTY),
            "syncs": (("enter_fdatasync", "enter_fsync"), None),
            "polls": (("enter_epoll_pwait", *(("enter_epoll_wait",) if platform.machine() == "x86_64" else ())), None),
+           "poll_changes": (("enter_epoll_ctl",), None),
+           "yields": (("enter_sched_yield",), None),
            "futexes": (("enter_futex",), None)}
 
 

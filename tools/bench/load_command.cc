@@ -180,7 +180,9 @@ void PrintText(const std::string& title, const LoadResult& result, const Process
             << cli::CountText(result.wrong) << " wrong\n";
 }
 
-Status LoadPhase(Client& client, const LoadOptions& options, ctl::Terminal& terminal) {
+/// `as_json`: its figures are the command's output.
+Status LoadPhase(Client& client, const LoadOptions& options, bool as_json,
+                 ctl::Terminal& terminal) {
   ctl::Progress progress(terminal);
   ctl::ProgressState state{.total_bytes = options.keys * options.value_bytes};
   const Status loaded = LoadKeys(client, options, [&](std::uint64_t keys) {
@@ -192,6 +194,13 @@ Status LoadPhase(Client& client, const LoadOptions& options, ctl::Terminal& term
   if (!loaded.ok()) return {loaded.code(), "writing the keys: " + loaded.message()};
   state.elapsed = progress.elapsed();
   terminal.err << "loaded " << ctl::SummaryLine(state) << "\n";
+  if (!as_json) return Status::Ok();
+  const double seconds = std::max(std::chrono::duration<double>(state.elapsed).count(), 0.001);
+  const nlohmann::ordered_json json{
+      {"keys", options.keys},
+      {"seconds", seconds},
+      {"keys_per_second", static_cast<double>(options.keys) / seconds}};
+  terminal.out << json.dump(2) << "\n";
   return Status::Ok();
 }
 
@@ -260,20 +269,24 @@ Status RunPhases(const cli::CommandLine& line) {
     return {Code::kInvalidArgument, "--blocking starts at most " + cli::CountText(kThreadsMax) +
                                         " threads (lower --outstanding)"};
   }
+  const std::string phase = line.Text("phase");
+  if (line.Has("plot") && phase == "load") {
+    return {Code::kInvalidArgument, "--plot shows a run (leave out --plot or --phase=load)"};
+  }
   Result<Client> client = Client::Connect(cli::OptionsOf(line));
   if (!client.ok()) return client.status();
-  const std::string phase = line.Text("phase");
   const auto unwritable = [&line] {
     return Status(Code::kIoError, "cannot write " + line.Text("plot") + ": " +
                                       std::strerror(errno) + " (give another --plot)");
   };
   std::ofstream plot;
-  if (line.Has("plot") && phase != "load") plot.open(line.Text("plot"));
+  if (line.Has("plot")) plot.open(line.Text("plot"));
   if (plot.fail()) return unwritable();
   ctl::Terminal terminal{
       .out = std::cout, .err = std::cerr, .err_is_terminal = ::isatty(STDERR_FILENO) != 0};
   if (phase == "load" || (phase == "both" && line.command() != "put")) {
-    Status loaded = LoadPhase(*client, options, terminal);
+    Status loaded =
+        LoadPhase(*client, options, phase == "load" && line.Text("format") == "json", terminal);
     if (!loaded.ok() || phase == "load") return loaded;
     options.keys_are_there = !line.Has("ttl") && !line.Has("max_age");
   }

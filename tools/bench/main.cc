@@ -48,7 +48,7 @@ std::vector<Flag> LoadFlags() {
              "requests without an answer yet, over all clients (default: 64); with --rate, the "
              "most that there may be (default: 1,000,000)",
              1, 1'000'000),
-      Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 1024),
+      Number("clients", "1", "connections to the cluster, each with a thread of its own", 1, 4096),
       {.name = "blocking",
        .kind = FlagKind::kSwitch,
        .help = "each outstanding request is a thread that waits in Get, Put or Scan"},

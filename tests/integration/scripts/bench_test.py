@@ -51,7 +51,8 @@ class TimedTest(unittest.TestCase):
             self.assertFails(cluster, "give another --plot", "put", f"--plot={plot}/below-a-file.svg")
 
             self.assertFails(cluster, "no request succeeded", "get", "--phase=run")
-            cluster.Bench("get", *SHORT, "--phase=load")
+            self.assertFails(cluster, "leave out --plot", "get", "--phase=load", f"--plot={plot}")
+            self.assertGreater(cluster.Bench("get", *SHORT, "--phase=load")["keys_per_second"], 0)
             self.assertEqual(cluster.Bench("mixed", *SHORT, "--phase=run")["errors"], {})
             for workload in "ef":
                 ran = cluster.Bench("ycsb", f"--workload={workload}", *SHORT, "--blocking", "--clients=2")
@@ -271,6 +272,9 @@ class ScriptTest(unittest.TestCase):
         nodes, client = json.loads(Output([ROOT / "scripts/bench", *words.replace("put-1", "blocking-get-1").split()]))["syscalls"]
         self.assertLess(nodes["polls"], 1.7 * nodes["receives"])  # Decision 0074.
         self.assertGreater(client["futexes"], 0)
+        one_loop = os.environ | {"RINGFORT_NODE_FLAGS": "--io_threads=1"}
+        nodes, _ = json.loads(Output([ROOT / "scripts/bench", *words.replace("put-1", "put-64").split()], env=one_loop))["syscalls"]
+        self.assertLessEqual(nodes["sends"], 60)  # Decision 0051.
 
     def test_more_than_5_percent_more_instructions_fail(self):
         def Compare(put):
@@ -294,7 +298,7 @@ class ScriptTest(unittest.TestCase):
     def test_tables(self):
         for words, column, rows, figure in (("ycsb", "workload", list("abcdef"), "times_its_mix"),
                                             ("python --only=scan-1-busy", "store", ["ringfort"], "per_second"),
-                                            ("growth --only=nodes", "is", [1, 5, 7], "put_cpu_us")):
+                                            ("growth --only=nodes", "is", [1, 3, 5, 7], "put_cpu_us")):
             [table] = json.loads(Output([ROOT / "scripts/bench", *words.split(), "--rounds=1", "--seconds=1", "--format=json"])).values()
             self.assertEqual([row[column] for row in table if row[figure] > 0], rows)
 
