@@ -94,12 +94,14 @@ rocksdb::ColumnFamilyOptions ReplicaOptions(std::shared_ptr<rocksdb::Cache> cach
   return family;
 }
 
-/// The cache has up to 64 parts, each with a lock. A block that is larger than its part empties it,
-/// and does not stay: a part has room for the largest value, and for the filter of a large table.
+/// The cache has parts, each with a lock. A block that is larger than its part empties it, and does
+/// not stay: a part has room for the largest value, and for the filter of a large table. But it has
+/// less than 128 MiB, for it holds its lock while its hash table doubles (decision 0085).
 int CacheShardBits(std::uint64_t cache_bytes) {
-  constexpr std::uint64_t kPartBytesMin = 16 * kMiB;
-  return std::countr_zero(
-      std::bit_floor(std::clamp<std::uint64_t>(cache_bytes / kPartBytesMin, 1, 64)));
+  constexpr std::uint64_t kPartsMax = 1 << 19;  // RocksDB's.
+  const std::uint64_t for_locks = std::clamp<std::uint64_t>(cache_bytes / (16 * kMiB), 1, 64);
+  const std::uint64_t for_size = std::min(cache_bytes / (64 * kMiB), kPartsMax);
+  return std::countr_zero(std::bit_floor(std::max(for_locks, for_size)));
 }
 
 }  // namespace

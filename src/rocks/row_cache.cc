@@ -18,8 +18,11 @@ constexpr std::size_t kOverheadBytes = 128;
 /// Once the cache is half full, one of so many offers is taken: entries that are read once do not
 /// push out what is read often.
 constexpr std::uint32_t kOffersPerEntry = 4;
-/// To ask how full it is takes each of its locks.
-constexpr std::uint32_t kOffersPerLook = 256;
+
+/// To ask how full it is takes each of its locks, and a larger cache has more of them.
+std::uint32_t OffersPerLook(std::size_t cache_bytes) {
+  return static_cast<std::uint32_t>(std::max<std::size_t>(cache_bytes >> 24, 256));
+}
 
 /// A key of the cache, on the stack. It is longer than those of blocks, which have 16 bytes.
 /// RocksDB hashes it without a seed, so it has a part that no client knows.
@@ -47,7 +50,9 @@ void DeleteValue(const rocksdb::Slice& /*key*/, void* value) {
 }  // namespace
 
 RowCache::RowCache(std::shared_ptr<rocksdb::Cache> cache)
-    : cache_(std::move(cache)), id_(cache_->NewId()) {}
+    : cache_(std::move(cache)),
+      offers_per_look_(OffersPerLook(cache_->GetCapacity())),
+      id_(cache_->NewId()) {}
 
 bool RowCache::Find(std::string_view key, const storage::ShardData::TakeValue& take) const {
   if (!used_.load(std::memory_order_relaxed) || key.size() > kKeyBytesMax) return false;
@@ -60,7 +65,7 @@ bool RowCache::Find(std::string_view key, const storage::ShardData::TakeValue& t
 
 bool RowCache::Admits() {
   const std::uint32_t offer = offers_.fetch_add(1, std::memory_order_relaxed);
-  if (offer % kOffersPerLook == 0) {
+  if (offer % offers_per_look_ == 0) {
     has_room_.store(cache_->GetUsage() < cache_->GetCapacity() / 2, std::memory_order_relaxed);
   }
   return has_room_.load(std::memory_order_relaxed) || offer % kOffersPerEntry == 0;

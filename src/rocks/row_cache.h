@@ -61,6 +61,7 @@ class RowCache {
   void Insert(std::string_view key, std::string value);
 
   const std::shared_ptr<rocksdb::Cache> cache_;
+  const std::uint32_t offers_per_look_;
   /// Begins all keys of this replica. Another one, and all its rows are forgotten.
   std::atomic<std::uint64_t> id_;
   /// Odd while something is written. Changes with mutex_.

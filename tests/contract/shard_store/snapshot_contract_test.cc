@@ -359,6 +359,23 @@ TEST_P(SnapshotContract, AnImportedMapIsDroppedLikeAnyOtherAndItsNeighbourStays)
   EXPECT_EQ(EntriesOf(*there().Open(kSource).value()), before);
 }
 
+// [log.last-batch]: RocksDB stops all writes for an import, and must flush nothing for it.
+TEST_P(SnapshotContract, AnImportLeavesTheDataOfANeighbourWithTheirMark) {
+  const auto source = OpenSource();
+  Fill(source.get(), 200);
+  ASSERT_TRUE(there().Create({kSource}).ok());
+  auto neighbour = there().Open(kSource).value();
+  Fill(neighbour.get(), 90);
+  const Entries flushed = EntriesOf(*neighbour);
+  Fill(neighbour.get(), 20);
+  const Entries all = EntriesOf(*neighbour);  // The scan takes them to the memtable.
+  ASSERT_TRUE(Move(*here().Export(kSource).value()).ok());
+  neighbour.reset();
+  there_->Crash();
+  neighbour = there().Open(kSource).value();
+  EXPECT_EQ(EntriesOf(*neighbour), neighbour->applied().index == LogIndex(90) ? flushed : all);
+}
+
 INSTANTIATE_TEST_SUITE_P(Stores, SnapshotContract, testing::Values(RocksWorld(), MemoryWorld()),
                          [](const auto& info) { return info.param.name; });
 

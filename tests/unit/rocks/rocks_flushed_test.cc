@@ -174,7 +174,7 @@ class BeforeFlush : public testing::Test {
 
 // A power cut keeps what a flush made durable, and of the log what was synced
 // [log.truncate-flushed]: a shard whose data are ahead of its log is lost.
-TEST_F(BeforeFlush, IsCalledBeforeEachOfRocksDbsOwnFlushes) {
+TEST_F(BeforeFlush, IsCalledBeforeEachFlushThatTheBudgetAsksFor) {
   while (flushes_ < 10) {
     ASSERT_NO_FATAL_FAILURE(Apply(4096, /*may_wait=*/true));
     ASSERT_NO_FATAL_FAILURE(ExpectNoneAhead());

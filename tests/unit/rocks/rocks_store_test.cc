@@ -18,6 +18,7 @@
 #include <sys/resource.h>
 
 #include "base/check.h"
+#include "rocks/rocks_options.h"
 #include "tests/unit/base/some_disk_listener.h"
 #include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
@@ -578,6 +579,15 @@ TEST(RocksStore, ALargeValueStaysInASmallCache) {
   ASSERT_TRUE(data->Flush().ok());
   ASSERT_TRUE(data->Get("k", ReadDepth::kDisk).ok());
   EXPECT_TRUE(data->Get("k", ReadDepth::kMemory).ok());
+}
+
+// Of 64 parts, each held millions of rows, and all loops waited while one doubled its table.
+TEST(RocksStore, ALargeCacheHasSmallParts) {
+  const ScratchDir scratch;
+  Options options = scratch.options();
+  options.block_cache_bytes = std::uint64_t{128} << 30;
+  EXPECT_THAT(Budgets(options).cache->GetPrintableOptions(),
+              testing::HasSubstr("num_shard_bits : 11"));
 }
 
 // The run: a queue of a million entries, all consumed, is scanned: on a loop, which meanwhile
