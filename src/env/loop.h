@@ -46,8 +46,9 @@ class Loop : public Executor {
   /// processor they run first, for about 2 ms at most; else nothing is waited for. Later
   /// tasks may overtake it. On this loop's thread.
   virtual void PostAfterOthers(Task task) { Post(std::move(task)); }
-  /// As Post; but on this loop's thread the task may run inside the call, before those that wait.
-  virtual void Dispatch(Task task) { Post(std::move(task)); }
+  /// True only inside one of this loop's tasks: what is meant for it may then be done at once. A
+  /// loop that cannot tell says no. Thread-safe.
+  [[nodiscard]] virtual bool on_thread() const { return false; }
   /// The clock, read now. Thread-safe.
   [[nodiscard]] virtual MonotonicTime Now() const = 0;
   /// Runs the task on this loop at `when` or soon after. Call on this loop's thread.

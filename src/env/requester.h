@@ -15,6 +15,8 @@ class Requester {
 
   /// Of the connection: no other of this process has had it. Never 0.
   [[nodiscard]] virtual std::uint64_t number() const = 0;
+  /// Equal for all connections of one client. For Executor::PostFor: it points nowhere.
+  [[nodiscard]] virtual const void* asker() const { return this; }
   /// The connection has ended: nobody waits for an answer.
   [[nodiscard]] virtual bool has_left() const = 0;
   /// False: the two below do nothing.

@@ -122,6 +122,8 @@ constexpr std::array kNamed{
           "Requests of clients that may not make them."},
     Named{"peer_malformed", "ringfort_peer_claims_refused_total",
           "Messages of other nodes that cannot be true."},
+    Named{"raft_messages_dropped", "ringfort_peer_messages_dropped_total",
+          "Messages of other nodes that were dropped, since too much waited for their event loop."},
     Named{"peer_messages_too_large", "ringfort_peer_messages_too_large_total",
           "Messages to other nodes that no frame can carry."},
     Named{"replicas_quarantined", "ringfort_replicas_quarantined",

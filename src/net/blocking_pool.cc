@@ -76,12 +76,11 @@ void BlockingPool::AddThread() {
 }
 
 void BlockingPool::Stop() {
-  std::unordered_map<const void*, std::deque<env::Task>> dropped;
+  RoundRobinQueue dropped;
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
-    dropped.swap(queues_);
-    turns_.clear();
+    std::swap(dropped, queue_);
   }
   changed_.notify_all();
   for (std::thread& thread : threads_) {
@@ -93,9 +92,7 @@ void BlockingPool::PostFor(const void* asker, env::Task task) {
   {
     const std::lock_guard lock(mutex_);
     if (stopping_) return;
-    std::deque<env::Task>& queue = queues_[asker];
-    if (queue.empty()) turns_.push_back(asker);
-    queue.push_back(std::move(task));
+    queue_.Push(asker, std::move(task));
     if (!MayBegin()) return;
   }
   changed_.notify_one();
@@ -128,7 +125,7 @@ PoolLoad BlockingPool::Load() const {
                 .running = running_,
                 .waiting = waiting_,
                 .mean_wait = std::max(mean_lookup_wait_.load(), mean_scan_wait_.load())};
-  for (const auto& [asker, queue] : queues_) load.queued += queue.size();
+  load.queued = queue_.size();
   return load;
 }
 
@@ -157,20 +154,6 @@ void BlockingPool::OnLongWaitEnds() {
   ++running_;
 }
 
-env::Task BlockingPool::TakeNext() {
-  const void* asker = turns_.front();
-  turns_.pop_front();
-  const auto queue = queues_.find(asker);
-  env::Task task = std::move(queue->second.front());
-  queue->second.pop_front();
-  if (queue->second.empty()) {
-    queues_.erase(queue);
-  } else {
-    turns_.push_back(asker);
-  }
-  return task;
-}
-
 void BlockingPool::Work() {
   std::unique_lock lock(mutex_);
   while (true) {
@@ -178,7 +161,7 @@ void BlockingPool::Work() {
     if (stopping_) return;
     ++running_;
     {
-      const env::Task task = TakeNext();  // Its destructor may post.
+      const env::Task task = queue_.Pop();  // Its destructor may post.
       lock.unlock();
       TaskTimer timer(this);
       task();

@@ -4,15 +4,14 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <mutex>
 #include <thread>
-#include <unordered_map>
 #include <vector>
 
 #include "base/pool_load.h"
 #include "env/loop.h"
+#include "net/round_robin_queue.h"
 
 namespace ringfort::net {
 
@@ -37,7 +36,7 @@ class BlockingPool final : public env::Executor {
   /// Its calls are the tasks of one asker. After Stop the calling thread makes the rest.
   void ParallelFor(std::size_t count, const std::function<void(std::size_t)>& work) override;
 
-  /// Thread-safe. Its time grows with the askers that wait.
+  /// Thread-safe.
   [[nodiscard]] PoolLoad Load() const;
 
  private:
@@ -48,9 +47,7 @@ class BlockingPool final : public env::Executor {
   void AddThread();
   void Work();
   /// Requires the lock.
-  [[nodiscard]] bool MayBegin() const { return !turns_.empty() && running_ < parallelism_; }
-  /// The next task of the asker whose turn it is. Requires the lock, and that there is one.
-  env::Task TakeNext();
+  [[nodiscard]] bool MayBegin() const { return !queue_.empty() && running_ < parallelism_; }
 
   const std::size_t parallelism_;
   const std::size_t threads_max_;
@@ -61,10 +58,7 @@ class BlockingPool final : public env::Executor {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   // With mutex_.
-  /// None is empty.
-  std::unordered_map<const void*, std::deque<env::Task>> queues_;
-  /// Those that have a queue, in the order of their turns.
-  std::deque<const void*> turns_;
+  RoundRobinQueue queue_;
   /// Tasks that have begun: outside a long wait, and inside one.
   std::size_t running_ = 0;
   std::size_t waiting_ = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -17,10 +18,14 @@ namespace ringfort::net {
 class ClientRequester final : public env::Requester {
  public:
   /// `allowance` null: there is no limit. Up to `grace` beyond it, reads that were taken go on.
-  ClientRequester(std::shared_ptr<Allowance> allowance, Duration grace)
-      : allowance_(std::move(allowance)), grace_(grace) {}
+  /// `client`: who he has proved to be, else where he is.
+  ClientRequester(std::shared_ptr<Allowance> allowance, Duration grace, std::uint64_t client = 0)
+      : allowance_(std::move(allowance)), grace_(grace), client_(client) {}
 
   [[nodiscard]] std::uint64_t number() const override { return number_; }
+  [[nodiscard]] const void* asker() const override {
+    return std::bit_cast<const void*>(static_cast<std::uintptr_t>(client_));
+  }
   [[nodiscard]] bool has_left() const override { return left_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool has_limits() const override { return has_limits_; }
   [[nodiscard]] Duration WaitToRead(MonotonicTime now) const override {
@@ -40,6 +45,7 @@ class ClientRequester final : public env::Requester {
   const std::uint64_t number_ = ++made;
   const std::shared_ptr<Allowance> allowance_;
   const Duration grace_;
+  const std::uint64_t client_;
   std::atomic<bool> left_ = false;
   /// There is an allowance, and he was no operator at the last read.
   std::atomic<bool> has_limits_ = false;

@@ -126,7 +126,7 @@ class ClientSession final : public Connection::Handler,
   /// Null: there is no limit.
   const std::shared_ptr<Allowance> allowance_;
   const std::shared_ptr<ClientRequester> requester_ =
-      std::make_shared<ClientRequester>(allowance_, kRestMost);
+      std::make_shared<ClientRequester>(allowance_, kRestMost, client_);
   const std::shared_ptr<ClientResponder> responder_ =
       std::make_shared<ClientResponder>(shared_, connection_, place_, allowance_, requester_);
   /// Of the loop's thread; kept for its memory.

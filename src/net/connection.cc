@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -32,6 +33,18 @@ CloseReason ByOwner(Status why) {
   return {CloseReason::Kind::kOwner, std::move(why)};
 }
 
+/// Asio ties a socket to one context; its descriptor can go to another.
+ErrorCode Reassign(Tcp::socket* from, Tcp::socket* to) {
+  ErrorCode error;
+  const Tcp protocol = from->local_endpoint(error).protocol();
+  if (error) return error;
+  const int descriptor = from->release(error);
+  if (error) return error;
+  to->assign(protocol, descriptor, error);
+  if (error) ::close(descriptor);
+  return error;
+}
+
 }  // namespace
 
 Connection::Connection(EventLoop* loop, ConnectionGroup* group, std::shared_ptr<Handler> handler,
@@ -57,16 +70,48 @@ bool Connection::Begin() {
   return true;
 }
 
-void Connection::Adopt(Tcp::socket socket) {
+bool Connection::BeginWith(Tcp::socket socket) {
   if (!Begin()) {
     EndLife(ByOwner({Code::kCancelled, "this side is shutting down"}), false);
-    return;
+    return false;
   }
   io_->socket = std::move(socket);
   SetSocketOptions();
   life_ = Life::kOpen;
+  return true;
+}
+
+void Connection::Adopt(Tcp::socket socket) {
+  if (!BeginWith(std::move(socket))) return;
   handler_->OnOpen(shared_from_this());
-  asio::co_spawn(loop_->context(), ReadAll(shared_from_this()), kRethrow);
+  asio::co_spawn(loop_->context(), ReadAll(shared_from_this(), /*is_secured=*/false), kRethrow);
+}
+
+// A new object, for tasks and timers of the old loop still name this one.
+void Connection::MoveTo(EventLoop* loop, std::shared_ptr<Handler> handler) {
+  Tcp::socket socket(loop->context());
+  if (const ErrorCode error = Reassign(&io_->socket, &socket)) return CloseNow(ReasonFor(error));
+  auto next = std::make_shared<Connection>(loop, group_, std::move(handler), options_);
+  next->remote_ = remote_;
+  next->encrypted_ = encrypted_;
+  next->shown_ = shown_;
+  if (!next->frames_.TakeRestOf(frames_)) {
+    return CloseNow(ByOwner({Code::kOverloaded, "no memory for what came behind the hello"}));
+  }
+  Pause();  // So it stays in the group, and a Shutdown waits, until the next one has begun.
+  asio::post(loop->context(), [self = shared_from_this(), next, socket = std::move(socket),
+                               tls = std::move(io_->tls)]() mutable {
+    if (next->BeginWith(std::move(socket))) {
+      next->io_->tls = std::move(tls);
+      const std::shared_ptr<Handler> opened = next->handler_;  // It may close in the call.
+      opened->OnOpen(next);
+      asio::co_spawn(next->loop_->context(), next->ReadAll(next, /*is_secured=*/true), kRethrow);
+    } else {
+      next->frames_.Release();
+    }
+    self->Resume();
+  });
+  CloseNow(ByOwner({Code::kCancelled, "it goes on on another loop"}));
 }
 
 void Connection::Dial(Address address, Duration timeout, Duration answer_max) {
@@ -138,9 +183,9 @@ asio::awaitable<void> Connection::DialAndRead(std::shared_ptr<Connection> self, 
   LetGo();
 }
 
-asio::awaitable<void> Connection::ReadAll(std::shared_ptr<Connection> self) {
-  const bool secured = co_await Secure(/*dialed=*/false);
-  if (secured) co_await ReadLoop();
+asio::awaitable<void> Connection::ReadAll(std::shared_ptr<Connection> self, bool is_secured) {
+  if (!is_secured) is_secured = co_await Secure(/*dialed=*/false);
+  if (is_secured) co_await ReadLoop();
   reading_ = false;
   self->LetGo();
 }
@@ -148,7 +193,16 @@ asio::awaitable<void> Connection::ReadAll(std::shared_ptr<Connection> self) {
 // --- Reading -------------------------------------------------------------------------------------
 
 asio::awaitable<void> Connection::ReadLoop() {
-  while (io_->socket.is_open()) {
+  while (true) {
+    while (!closed() && Deliver()) {
+      if (paused_) co_await WaitUntilResumed();
+      frame_began_at_ = loop_->Now();
+    }
+    if (!closed() && HasBegunFrame()) {
+      read_at_ = loop_->Now();
+      WatchStuck();
+    }
+    if (!io_->socket.is_open()) co_return;
     if (life_ == Life::kLingering) frames_.Clear();
     const std::span<char> room = frames_.Room();
     if (room.empty()) {
@@ -183,14 +237,6 @@ asio::awaitable<void> Connection::ReadLoop() {
     frames_.OnRead(bytes);
     if (options_.traffic != nullptr) {
       options_.traffic->bytes_in.fetch_add(bytes, std::memory_order_relaxed);
-    }
-    while (!closed() && Deliver()) {
-      if (paused_) co_await WaitUntilResumed();
-      frame_began_at_ = loop_->Now();
-    }
-    if (!closed() && HasBegunFrame()) {
-      read_at_ = loop_->Now();
-      WatchStuck();
     }
   }
 }

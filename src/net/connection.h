@@ -66,7 +66,8 @@ inline bool FailsAtHandshake(const CloseReason& reason) {
 /// Close() and SayGoodbye() are thread-safe, the rest is for the loop.
 ///
 /// What is sent in one turn of the loop leaves in one system call at the end of the turn; while a
-/// write is under way, all that is sent meanwhile makes the next one.
+/// write is under way, all that is sent meanwhile makes the next one. Another loop that sends wakes
+/// this one once, at the end of its own turn (decision 0084).
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   /// On the connection's loop.
@@ -131,6 +132,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Connects within `timeout`, name resolution included, and waits no longer than `answer_max` for
   /// one SYN to be answered. OnOpen or OnClosed comes later, never inside.
   void Dial(Address address, Duration timeout, Duration answer_max);
+  /// Inside OnFrames, of one that was accepted and has written all: closes this one, and gives its
+  /// socket, its TLS and what it has read ahead to a new one on `loop`. `handler` is the new one's;
+  /// it gets OnOpen unless the group is shut down first. The other side sees nothing of it.
+  void MoveTo(EventLoop* loop, std::shared_ptr<Handler> handler);
 
   /// Calls go to `handler` from now on. Inside a call of the present one, or while paused.
   void set_handler(std::shared_ptr<Handler> handler) { handler_ = std::move(handler); }
@@ -171,6 +176,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Closes unless these credentials take the certificate and the token that the other side has
   /// shown, or shows in a handshake that is yet to end. Looks after `wait`.
   void Recheck(std::shared_ptr<const tls::Credentials> credentials, Duration wait = Duration(0));
+  /// The same at once, of one that is encrypted().
+  void CloseUnlessTakenBy(const tls::Credentials& credentials);
   /// Closes; what was not written is dropped.
   void Close(Status why);
   /// Writes what waits and then a Goodbye with `why`, and closes once the other side has, or after
@@ -212,12 +219,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   struct Io;
 
   bool Begin();
+  /// Of an accepted socket. False: the group is shut down, and the handler has heard it.
+  bool BeginWith(Tcp::socket socket);
   /// Names what is waited for: the name, the machine or the process.
   [[nodiscard]] Status WhyDialIsLate() const;
   void SetSocketOptions();
   asio::awaitable<void> DialAndRead(std::shared_ptr<Connection> self, Address address,
                                     Duration answer_max);
-  asio::awaitable<void> ReadAll(std::shared_ptr<Connection> self);
+  asio::awaitable<void> ReadAll(std::shared_ptr<Connection> self, bool is_secured);
   /// The TLS handshake, if there is to be one. False: the connection has ended.
   asio::awaitable<bool> Secure(bool dialed);
   [[nodiscard]] asio::awaitable<bool> SpeaksPlainly();
@@ -238,6 +247,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Sent Queue(const Append& append);
   /// Queues a flush if none is on its way. With mutex_.
   void WakeWriter();
+  /// The same at the end of the turn of `sender`, on which it is called. With mutex_.
+  void WakeWriterAfter(EventLoop* sender);
   void StartWrite();
   /// What is in write_buffers_.
   void Write();
@@ -268,8 +279,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ShutSocket();
   /// Lets the socket go when neither reading nor writing needs it any more.
   void LetGo();
-  /// After the handshake.
-  void CloseUnlessTakenBy(const tls::Credentials& credentials);
   [[nodiscard]] CloseReason NoTls(const std::string& why) const;
   CloseReason ReasonFor(ErrorCode error) const;
 
@@ -315,6 +324,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool outbox_shut_ = false;
   /// A flush is posted or promised, or a write is under way, which will see what is appended.
   bool writer_awake_ = false;
+  /// Other loops that will wake the writer. Each for itself: one that hangs holds up no other.
+  std::vector<EventLoop*> wakers_;
 };
 
 }  // namespace ringfort::net

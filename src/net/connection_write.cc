@@ -1,6 +1,7 @@
 // How a connection writes: a chain of completions, since it is begun from outside.
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <optional>
 #include <utility>
@@ -33,7 +34,9 @@ Sent Connection::Queue(const Append& append) {
   const std::lock_guard lock(mutex_);
   if (outbox_shut_) return Sent::kClosed;
   const Sent sent = append();
-  if (sent == Sent::kQueued) WakeWriter();
+  if (sent != Sent::kQueued || writer_awake_) return sent;
+  EventLoop* const sender = EventLoop::current();
+  sender == nullptr || sender == loop_ ? WakeWriter() : WakeWriterAfter(sender);
   return sent;
 }
 
@@ -68,6 +71,17 @@ void Connection::WakeWriter() {
   writer_awake_ = true;
   // With the lock held: once the outbox is shut, no other thread touches the loop through this.
   loop_->DeferWrite([self = shared_from_this()] { self->Flush(); });
+}
+
+void Connection::WakeWriterAfter(EventLoop* sender) {
+  if (std::ranges::find(wakers_, sender) != wakers_.end()) return;
+  wakers_.push_back(sender);
+  sender->DeferWrite([self = shared_from_this(), sender] {
+    const std::lock_guard lock(self->mutex_);
+    std::erase(self->wakers_, sender);
+    const bool is_left = self->outbox_.taken_bytes() < self->outbox_.appended_bytes();
+    if (is_left && !self->outbox_shut_) self->WakeWriter();
+  });
 }
 
 void Connection::Cork() {

@@ -26,6 +26,12 @@ constexpr Duration kSuspendMin = std::chrono::milliseconds(10);
 /// Of PostAfterOthers (decision 0033).
 constexpr int kYields = 12;
 constexpr Duration kYieldMax = std::chrono::milliseconds(2);
+/// Tasks of PostFor run for as long as they have waited for other work, within these bounds. So
+/// they get half of a busy loop, and hold up little on another.
+constexpr Duration kAskedSliceMin = std::chrono::microseconds(200);
+constexpr Duration kAskedSliceMax = std::chrono::milliseconds(4);
+
+thread_local EventLoop* current_loop = nullptr;
 
 }  // namespace
 
@@ -33,6 +39,7 @@ EventLoop::EventLoop(const char* name)
     : context_(1), work_(asio::make_work_guard(context_)), wake_(context_) {
   thread_ = std::thread([this, name] {
     StartThread(name);
+    current_loop = this;
     context_.run();
   });
 }
@@ -62,8 +69,36 @@ void EventLoop::Post(env::Task task) {
   asio::post(context_, std::move(task));
 }
 
-void EventLoop::Dispatch(env::Task task) {
-  on_thread() ? task() : Post(std::move(task));
+EventLoop* EventLoop::current() {
+  return current_loop;
+}
+
+void EventLoop::PostFor(const void* asker, env::Task task) {
+  {
+    const std::lock_guard lock(asked_mutex_);
+    asked_.Push(asker, std::move(task));
+    if (std::exchange(runs_asked_, true)) return;
+  }
+  PostRunAsked();
+}
+
+void EventLoop::PostRunAsked() {
+  asio::post(context_, [this, posted_at = Now()] {
+    const MonotonicTime now = Now();
+    RunAsked(now + std::clamp(now - posted_at, kAskedSliceMin, kAskedSliceMax));
+  });
+}
+
+void EventLoop::RunAsked(MonotonicTime end) {
+  std::unique_lock lock(asked_mutex_);
+  do {
+    env::Task task = asked_.Pop();
+    lock.unlock();
+    std::exchange(task, nullptr)();  // What it holds goes outside the lock, too.
+    lock.lock();
+  } while (!asked_.empty() && Now() < end);
+  runs_asked_ = !asked_.empty();
+  if (runs_asked_) PostRunAsked();
 }
 
 void EventLoop::Defer(env::Task task) {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <span>
 #include <thread>
 #include <unordered_map>
@@ -12,6 +13,7 @@
 #include "env/loop.h"
 #include "net/asio.h"
 #include "net/names.h"
+#include "net/round_robin_queue.h"
 #include "ringfort/status.h"
 
 namespace ringfort::net {
@@ -36,9 +38,11 @@ class EventLoop final : public env::Loop {
 
   /// After Stop() the task is kept and never run.
   void Post(env::Task task) override;
+  /// Askers take turns, and sockets, timers and posted tasks come in between (decision 0084).
+  void PostFor(const void* asker, env::Task task) override;
   void Defer(env::Task task) override;
   void PostAfterOthers(env::Task task) override;
-  void Dispatch(env::Task task) override;
+  [[nodiscard]] bool on_thread() const override { return current() == this; }
   [[nodiscard]] MonotonicTime Now() const override;
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;
   void Cancel(env::TimerId timer) override;
@@ -57,7 +61,8 @@ class EventLoop final : public env::Loop {
   /// Forgets all timers, and what their tasks hold. On the loop.
   void DropTimers();
 
-  [[nodiscard]] bool on_thread() const { return work_.get_executor().running_in_this_thread(); }
+  /// Of the calling thread; null where that is none.
+  [[nodiscard]] static EventLoop* current();
   [[nodiscard]] asio::io_context& context() { return context_; }
   /// What is dialed from this loop. On the loop.
   [[nodiscard]] Names& names() { return names_; }
@@ -70,6 +75,9 @@ class EventLoop final : public env::Loop {
   /// Though `when` is not before wake_at_: the machine was suspended.
   [[nodiscard]] bool WakesAfter(MonotonicTime when) const;
   void RunDueTimers();
+  void PostRunAsked();
+  /// One task, and more until `end`.
+  void RunAsked(MonotonicTime end);
   void ScheduleEndOfTurn();
   void EndTurn();
   /// Those that they add stay for the next call.
@@ -77,6 +85,11 @@ class EventLoop final : public env::Loop {
 
   asio::io_context context_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;
+  std::mutex asked_mutex_;
+  // With asked_mutex_.
+  RoundRobinQueue asked_;
+  /// RunAsked is posted, or runs.
+  bool runs_asked_ = false;
   // The rest belongs to the loop's thread.
   Names names_{&context_};
   asio::steady_timer wake_;

@@ -93,6 +93,14 @@ std::uint64_t FrameReader::PassOver() {
   return request_id;
 }
 
+bool FrameReader::TakeRestOf(const FrameReader& other) {
+  const std::size_t bytes = other.end_ - other.begin_;
+  if (!Reallocate(std::max(bytes, buffer_bytes_))) return false;
+  std::copy_n(other.buffer_.get() + other.begin_, bytes, buffer_.get());
+  OnRead(bytes);
+  return true;
+}
+
 void FrameReader::LeaveBudget() {
   memory_.Leave();
   kept_bytes_ = kKeptBufferBytes;

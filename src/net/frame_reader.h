@@ -39,6 +39,8 @@ class FrameReader {
   /// The frame for which there is no memory is thrown away as it comes. Returns the id of its
   /// request.
   std::uint64_t PassOver();
+  /// Of a new one: begins with what `other` has read and not cut. False: there is no memory for it.
+  [[nodiscard]] bool TakeRestOf(const FrameReader& other);
   /// Throws away what is here.
   void Clear() { begin_ = end_ = 0; }
   /// A frame has begun to arrive and is not whole.

@@ -85,7 +85,7 @@ class RequestHandler {
 /// called on that loop.
 class PeerGate {
  public:
-  /// Names a connection that was let in.
+  /// Names a connection that was let in. Never 0.
   using Admission = DialLedger::Admission;
 
   virtual ~PeerGate() = default;
@@ -202,8 +202,8 @@ struct ListenerShared {
 
 class Listener {
  public:
-  /// Listens on "HOST:PORT" as ListenOn does, and spreads what it accepts over `loops` in turn. The
-  /// loops outlive it.
+  /// Listens on "HOST:PORT" as ListenOn does, and spreads what it accepts over `loops` in turn.
+  /// Peers move on to the gate's loop. The loops outlive it.
   static Result<std::unique_ptr<Listener>> Open(const std::string& address,
                                                 std::vector<EventLoop*> loops, ListenerHooks hooks,
                                                 const ListenerOptions& options = {});

@@ -17,64 +17,87 @@ namespace {
 
 using Kind = CloseReason::Kind;
 
+/// What answers a hello.
+struct Welcome {
+  /// Empty: no secret is to be proved.
+  std::string proof;
+  std::string reply;
+
+  void SendOn(Connection* connection) const {
+    connection->set_handshake_done();
+    // The outbox is empty, so both are always taken.
+    if (!proof.empty()) static_cast<void>(connection->Send(wire::FrameType::kProof, 0, proof));
+    static_cast<void>(connection->Send(wire::FrameType::kHelloReply, 0, reply));
+  }
+};
+
+/// Says goodbye and reports it.
+void Refuse(ListenerShared* shared, Connection* connection, Status why) {
+  if (why.code() != Code::kCancelled) {
+    shared->hooks.on_event("refused the connection from " + connection->remote() + ": " +
+                           why.ToString());
+  }
+  connection->SayGoodbye(std::move(why));
+}
+
 // --- A peer --------------------------------------------------------------------------------------
 
-class PeerSession final : public Connection::Handler,
-                          public std::enable_shared_from_this<PeerSession> {
+/// Of a node that has proved who it is. On the gate's loop [liveness.inbox].
+class PeerSession final : public Connection::Handler {
  public:
-  PeerSession(ListenerShared* shared, std::shared_ptr<Connection> connection,
-              const PeerHello& hello, PeerGate::Admission admission)
-      : shared_(shared), connection_(std::move(connection)), hello_(hello), admission_(admission) {}
+  PeerSession(ListenerShared* shared, PeerHello hello, Welcome welcome)
+      : shared_(shared), hello_(std::move(hello)), welcome_(std::move(welcome)) {}
 
-  void OnOpen(const std::shared_ptr<Connection>& /*connection*/) override {}
+  void OnOpen(const std::shared_ptr<Connection>& connection) override;
   void OnFrames(std::span<const wire::Frame> frames) override;
   void OnClosed(const CloseReason& reason) override;
 
  private:
-  void HandOver(std::span<const wire::Frame> frames) const {
-    for (const wire::Frame& frame : frames) {
-      shared_->hooks.peers->OnPeerMessage(hello_, admission_, frame.payload);
-    }
-  }
-
   ListenerShared* const shared_;
-  const std::shared_ptr<Connection> connection_;
   const PeerHello hello_;
-  const PeerGate::Admission admission_;
+  const Welcome welcome_;
+  std::shared_ptr<Connection> connection_;
+  /// 0: it was refused.
+  PeerGate::Admission admission_ = 0;
 };
 
-/// The gate outlives the listener, and what its loop was handed before it ended.
-void TellClosed(PeerGate* gate, const PeerHello& hello, PeerGate::Admission admission) {
-  gate->control_loop()->Post([gate, hello, admission] { gate->OnPeerClosed(hello, admission); });
+void PeerSession::OnOpen(const std::shared_ptr<Connection>& connection) {
+  connection_ = connection;
+  Count(&shared_->counters.open_connections);
+  // The credentials may have changed while it moved.
+  if (connection->encrypted())
+    connection->CloseUnlessTakenBy(*shared_->hooks.trust.keyring->current());
+  if (connection->closed()) return;
+  const Result<PeerGate::Admission> admission = shared_->hooks.peers->Admit(hello_, connection);
+  if (!admission.ok()) {
+    if (admission.status().code() == kOldCopy) Count(&shared_->counters.closed_old_boot);
+    return Refuse(shared_, connection.get(), admission.status());
+  }
+  admission_ = *admission;
+  connection->set_trusted();
+  welcome_.SendOn(connection.get());
 }
 
 void PeerSession::OnFrames(std::span<const wire::Frame> frames) {
-  std::size_t good = 0;
-  while (good < frames.size() && frames[good].type == wire::FrameType::kPeer) ++good;
-  std::optional<CloseReason> end;
-  if (good < frames.size() && frames[good].type == wire::FrameType::kGoodbye) {
-    end = CloseReason{Kind::kOwner, {Code::kCancelled, "the peer said goodbye"}};
-  } else if (good < frames.size()) {
-    end = UnexpectedFrame(frames[good].type, "a peer");
+  for (const wire::Frame& frame : frames) {
+    if (frame.type == wire::FrameType::kGoodbye) {
+      return connection_->SayGoodbye(Status(Code::kCancelled, "the peer said goodbye"));
+    }
+    if (frame.type != wire::FrameType::kPeer) {
+      return connection_->SayGoodbye(UnexpectedFrame(frame.type, "a peer"));
+    }
+    shared_->hooks.peers->OnPeerMessage(hello_, admission_, frame.payload);
   }
-  const std::span<const wire::Frame> messages = frames.first(good);
-  EventLoop* control = shared_->hooks.peers->control_loop();
-  if (messages.empty() || control == connection_->loop()) {
-    HandOver(messages);
-  } else {
-    // The other loop reads the messages where they lie: nothing is copied, and no more than one
-    // read's worth waits there, for this connection stands still meanwhile.
-    connection_->Pause();
-    control->Post([self = shared_from_this(), messages] {
-      self->HandOver(messages);
-      self->connection_->Resume();
-    });
-  }
-  if (end) connection_->SayGoodbye(*std::move(end));
 }
 
 void PeerSession::OnClosed(const CloseReason& reason) {
-  TellClosed(shared_->hooks.peers, hello_, admission_);
+  if (connection_ == nullptr) return;  // Never opened: the listener is stopping.
+  if (admission_ != 0) {
+    // Not inside the gate's own call. It outlives the listener, and what its loop was handed.
+    connection_->loop()->Post([gate = shared_->hooks.peers, hello = hello_, admitted = admission_] {
+      gate->OnPeerClosed(hello, admitted);
+    });
+  }
   shared_->counters.open_connections.fetch_sub(1, std::memory_order_relaxed);
   CountEnd(shared_, connection_->remote(), reason);
 }
@@ -91,21 +114,15 @@ class Unidentified final : public Connection::Handler,
   void OnClosed(const CloseReason& reason) override;
 
  private:
-  /// Refuses with a Goodbye and reports it.
-  void Refuse(Status why);
+  void Refuse(Status why) { net::Refuse(shared_, connection_.get(), std::move(why)); }
   void RefuseUntrusted(Status why);
   void TakeHello(const wire::Frame& frame);
   void TakeProof(const wire::Frame& frame);
   void TakeClient(proto::Hello hello, const LocalIdentity& local);
   void OnJudged(const LocalIdentity& local, Judged who);
   void WelcomeClient(const LocalIdentity& local, std::shared_ptr<const auth::Identity> who);
-  /// Answers the hello; the connection is the next handler's from now on.
-  void Welcome(const LocalIdentity& local, proto::Hello::Role to,
-               std::shared_ptr<Connection::Handler> next);
-  /// Asks the gate, on its loop, while the connection stands still.
-  void AskGate(const PeerHello& hello, const LocalIdentity& local);
-  void OnDecided(const PeerHello& hello, const LocalIdentity& local,
-                 const Result<PeerGate::Admission>& admission);
+  void TakePeer(const PeerHello& hello, const LocalIdentity& local);
+  [[nodiscard]] Welcome WelcomeOf(const LocalIdentity& local, proto::Hello::Role to) const;
 
   ListenerShared* const shared_;
   std::shared_ptr<Connection> connection_;
@@ -163,7 +180,7 @@ void Unidentified::TakeHello(const wire::Frame& frame) {
     Refuse(peer.status());
     return;
   }
-  if (!challenge) return AskGate(*peer, local);
+  if (!challenge) return TakePeer(*peer, local);
   const tls::Nonce nonce = tls::DrawNonce();
   challenged_ = *peer;
   said_ = std::string(frame.payload) + std::string(nonce.data(), nonce.size());
@@ -178,7 +195,7 @@ void Unidentified::TakeProof(const wire::Frame& frame) {
                             "the node that dials has another secret than this one (give all nodes "
                             "the same --cluster_secret=FILE)"});
   }
-  AskGate(*challenged_, shared_->hooks.identity());
+  TakePeer(*challenged_, shared_->hooks.identity());
 }
 
 void Unidentified::TakeClient(proto::Hello hello, const LocalIdentity& local) {
@@ -223,65 +240,26 @@ void Unidentified::WelcomeClient(const LocalIdentity& local,
     return;
   }
   Count(&shared_->counters.client_connections);
-  Welcome(local, proto::Hello::CLIENT,
-          MakeClientSession(shared_, connection_, place_, *kind, std::move(who)));
-}
-
-void Unidentified::AskGate(const PeerHello& hello, const LocalIdentity& local) {
-  connection_->Pause();
-  // Held while it stands still, as is what is shared: the listener waits for Resume().
-  shared_->hooks.peers->control_loop()->Post([self = shared_from_this(), connection = connection_,
-                                              hello, local] {
-    Result<PeerGate::Admission> admission = self->shared_->hooks.peers->Admit(hello, connection);
-    connection->loop()->Post([self, connection, hello, local, admission = std::move(admission)] {
-      self->OnDecided(hello, local, admission);
-      connection->Resume();
-    });
-  });
-}
-
-void Unidentified::OnDecided(const PeerHello& hello, const LocalIdentity& local,
-                             const Result<PeerGate::Admission>& admission) {
-  if (connection_ == nullptr) {  // It has ended meanwhile.
-    if (admission.ok()) TellClosed(shared_->hooks.peers, hello, *admission);
-    return;
-  }
-  if (!admission.ok()) {
-    if (admission.status().code() == kOldCopy) Count(&shared_->counters.closed_old_boot);
-    Refuse(admission.status());
-    return;
-  }
-  shared_->places.Leave(place_);
-  connection_->set_trusted();
-  Welcome(local, proto::Hello::PEER,
-          std::make_shared<PeerSession>(shared_, connection_, hello, *admission));
-}
-
-void Unidentified::Welcome(const LocalIdentity& local, proto::Hello::Role to,
-                           std::shared_ptr<Connection::Handler> next) {
   const std::shared_ptr<Connection> connection = std::exchange(connection_, nullptr);
-  connection->set_handshake_done();
+  auto session = MakeClientSession(shared_, connection, place_, *kind, std::move(who));
+  WelcomeOf(local, proto::Hello::CLIENT).SendOn(connection.get());
+  connection->set_handler(std::move(session));
+}
+
+void Unidentified::TakePeer(const PeerHello& hello, const LocalIdentity& local) {
+  connection_->MoveTo(
+      shared_->hooks.peers->control_loop(),
+      std::make_shared<PeerSession>(shared_, hello, WelcomeOf(local, proto::Hello::PEER)));
+}
+
+Welcome Unidentified::WelcomeOf(const LocalIdentity& local, proto::Hello::Role to) const {
   std::string reply = MakeHelloReply(local, to).SerializeAsString();
-  // The outbox is empty, so both are always taken.
-  if (challenged_) {
-    static_cast<void>(connection->Send(
-        wire::FrameType::kProof, 0, shared_->hooks.trust.secret->Prove(kAcceptor, said_ + reply)));
-  }
-  static_cast<void>(connection->Send(wire::FrameType::kHelloReply, 0, std::move(reply)));
-  connection->set_handler(std::move(next));
+  return {challenged_ ? shared_->hooks.trust.secret->Prove(kAcceptor, said_ + reply) : "", reply};
 }
 
 void Unidentified::RefuseUntrusted(Status why) {
   CountUntrusted(shared_, connection_->remote());
   Refuse(std::move(why));
-}
-
-void Unidentified::Refuse(Status why) {
-  if (why.code() != Code::kCancelled) {
-    shared_->hooks.on_event("refused the connection from " + connection_->remote() + ": " +
-                            why.ToString());
-  }
-  connection_->SayGoodbye(std::move(why));
 }
 
 void Unidentified::OnClosed(const CloseReason& reason) {

@@ -223,7 +223,8 @@ void Node::FillStatus(proto::NodeStatus* status) const {
                                      {"raft_messages", &Batching::raft_messages},
                                      {"raft_batches", &Batching::raft_batches},
                                      {"ready_passes", &Batching::ready_passes},
-                                     {"sent_entries", &Batching::sent_entries}}) {
+                                     {"sent_entries", &Batching::sent_entries},
+                                     {"raft_messages_dropped", &Batching::dropped_messages}}) {
     std::uint64_t sum = 0;
     for (const ShardLoop* loop : replicas_.loops().all()) sum += loop->batching().*member;
     count(name, sum);

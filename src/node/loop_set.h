@@ -1,9 +1,12 @@
 // The event loops of a node that have replicas, and the cell of each shard.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -32,6 +35,29 @@ class LoopSet {
     return all;
   }
 
+  /// Has each loop call `work(ShardLoop*, std::span<Item>)` for its share, by IndexOf. The others
+  /// are handed theirs first, in pieces; the caller's own may then run inside the call. On each
+  /// loop, askers take turns, and the items of one keep their order [node.loops-take-turns].
+  template <typename Item, typename Work>
+  void ShareOut(const void* asker, std::vector<std::vector<Item>> shares, const Work& work) const {
+    std::optional<std::size_t> own;
+    for (std::size_t i = 0; i < shares.size(); ++i) {
+      if (shares[i].empty()) continue;
+      ShardLoop* const loop = loops_[i].get();
+      if (loop->loop()->on_thread()) {
+        own = i;
+        continue;
+      }
+      const auto share = std::make_shared<std::vector<Item>>(std::move(shares[i]));
+      for (std::span<Item> left(*share); !left.empty();) {
+        const std::span<Item> piece = left.first(std::min(left.size(), kPieceItems));
+        left = left.subspan(piece.size());
+        loop->loop()->PostFor(asker, [loop, share, piece, work] { work(loop, piece); });
+      }
+    }
+    if (own) work(loops_[*own].get(), std::span<Item>(shares[*own]));
+  }
+
   /// Grows with each write to the log and each message of Raft.
   [[nodiscard]] std::uint64_t CountWork() const {
     std::uint64_t count = 0;
@@ -53,6 +79,8 @@ class LoopSet {
   [[nodiscard]] ShardId meta_shard() const { return ShardId(shards()); }
 
  private:
+  static constexpr std::size_t kPieceItems = 64;
+
   std::vector<std::unique_ptr<ShardLoop>> loops_;
   const std::unique_ptr<replica::LivenessCells> cells_ = std::make_unique<replica::LivenessCells>();
 };

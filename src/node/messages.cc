@@ -235,13 +235,10 @@ void Node::OnRaft(const env::PeerIdentity& from, std::string_view bytes) {
     const std::size_t loop = loops.IndexOf(message->shard);
     by_loop[loop].push_back(*std::move(message));
   }
-  if (!by_loop[0].empty()) loops.at(0).Deliver(from, std::move(by_loop[0]));  // This one.
   for (std::size_t i = 1; i < loops.size(); ++i) {
-    if (by_loop[i].empty()) continue;
-    auto messages = std::make_shared<std::vector<wire::ShardMessage>>(std::move(by_loop[i]));
-    loops.at(i).loop()->Post(
-        [loop = &loops.at(i), from, messages] { loop->Deliver(from, std::move(*messages)); });
+    if (!by_loop[i].empty()) loops.at(i).DeliverSoon(from, std::move(by_loop[i]));
   }
+  if (!by_loop[0].empty()) loops.at(0).Deliver(from, std::move(by_loop[0]));  // This one.
 }
 
 void Node::OnSnapshot(const env::PeerIdentity& from,

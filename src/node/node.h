@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -173,7 +174,7 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   /// On the control loop.
   void HandleOperator(Incoming* asked);
   /// On the loop of their shards.
-  void SubmitPoints(ShardLoop* loop, IncomingPoints* batch, const std::vector<std::size_t>& places,
+  void SubmitPoints(ShardLoop* loop, IncomingPoints* batch, std::span<const std::size_t> places,
                     MonotonicTime arrived);
   /// The same loop.
   void Submit(ShardLoop* loop, replica::Request request, MonotonicTime now);

@@ -67,7 +67,7 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
   services.count_places = [this](ShardId shard) { return map_->CountPlaces(shard); };
 
   services.awaited_replays = awaited_replays_;
-  services.applies = applies_;
+  services.totals = totals_;
   if (loop == services_->loops.front()) {  // All loops see the same.
     services.on_store_stall = [this](bool stalled) {
       services_->log_line(stalled

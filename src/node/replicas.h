@@ -145,8 +145,8 @@ class Replicas {
   DamageWatch damage_;
   replica::SnapshotRateLimiter snapshot_rate_limiter_;
   replica::AwaitedReplays awaited_replays_;
-  const std::shared_ptr<ShardLoop::ApplyCounts> applies_ =
-      std::make_shared<ShardLoop::ApplyCounts>();
+  const std::shared_ptr<ShardLoop::Totals> totals_ =
+      std::make_shared<ShardLoop::Totals>(services_->loops.size());
   replica::SnapshotSlots snapshot_slots_;
 
   /// Until Run.

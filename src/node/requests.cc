@@ -20,6 +20,11 @@ std::uint64_t OwnerOf(const Incoming& incoming) {
   return incoming.who == nullptr ? incoming.address : auth::NumberOf(*incoming.who);
 }
 
+/// [node.loops-take-turns]
+const void* AskerOf(const std::shared_ptr<const env::Requester>& requester) {
+  return requester == nullptr ? nullptr : requester->asker();
+}
+
 const auth::Access& AccessOf(const MapHolder::Map& map) {
   static const auth::Access kBeforeTheCluster;
   return map == nullptr ? kBeforeTheCluster : map->access;
@@ -84,7 +89,8 @@ void Node::Handle(std::vector<Incoming> batch) {
   const bool serving = serving_.load(std::memory_order_acquire);
   using ForShards = std::vector<replica::Request>;
   const LoopSet& loops = replicas_.loops();
-  std::vector<std::shared_ptr<ForShards>> by_loop(loops.size());
+  std::vector<ForShards> by_loop(loops.size());
+  const void* const asker = batch.empty() ? nullptr : AskerOf(batch.front().requester);
   MapHolder::Map known;
   std::chrono::system_clock::time_point time_of_day;
   int maps = 0;
@@ -128,20 +134,16 @@ void Node::Handle(std::vector<Incoming> batch) {
       incoming.reply(wire::ErrorResponse(status));
       continue;
     }
-    std::shared_ptr<ForShards>& requests = by_loop[loops.IndexOf(ShardId(request.shard()))];
-    if (requests == nullptr) {
-      requests = std::make_shared<ForShards>();
-      requests->reserve(batch.size() / loops.size());
-    }
-    requests->push_back(ForShard(std::move(incoming), now));
+    ForShards& requests = by_loop[loops.IndexOf(ShardId(request.shard()))];
+    if (requests.empty()) requests.reserve(batch.size() / loops.size());
+    requests.push_back(ForShard(std::move(incoming), now));
   }
-  for (std::size_t i = 0; i < loops.size(); ++i) {
-    if (by_loop[i] == nullptr) continue;
-    loops.at(i).loop()->Dispatch([this, loop = &loops.at(i), requests = by_loop[i]] {
-      const MonotonicTime taken_at = loop->Now();
-      for (replica::Request& request : *requests) Submit(loop, std::move(request), taken_at);
-    });
-  }
+  loops.ShareOut(asker, std::move(by_loop),
+                 [this](ShardLoop* loop, std::span<replica::Request> requests) {
+                   const MonotonicTime taken_at = loop->Now();
+                   for (replica::Request& request : requests)
+                     Submit(loop, std::move(request), taken_at);
+                 });
 }
 
 void Node::Submit(ShardLoop* loop, replica::Request request, MonotonicTime now) {
@@ -183,16 +185,15 @@ void Node::HandlePoints(const std::shared_ptr<IncomingPoints>& batch) {
     if (places.empty()) places.reserve(points.size() / loops.size());
     places.push_back(i);
   }
-  for (std::size_t i = 0; i < by_loop.size(); ++i) {
-    if (by_loop[i].empty()) continue;
-    loops.at(i).loop()->Dispatch([this, loop = &loops.at(i), batch, places = std::move(by_loop[i]),
-                                  now] { SubmitPoints(loop, batch.get(), places, now); });
-  }
+  loops.ShareOut(AskerOf(batch->requester()), std::move(by_loop),
+                 [this, batch, now](ShardLoop* loop, std::span<const std::size_t> places) {
+                   SubmitPoints(loop, batch.get(), places, now);
+                 });
   if (!others.empty()) Handle(std::move(others));
 }
 
-void Node::SubmitPoints(ShardLoop* loop, IncomingPoints* batch,
-                        const std::vector<std::size_t>& places, MonotonicTime arrived) {
+void Node::SubmitPoints(ShardLoop* loop, IncomingPoints* batch, std::span<const std::size_t> places,
+                        MonotonicTime arrived) {
   const MonotonicTime taken_at = loop->Now();
   MonotonicTime now = taken_at;
   const std::shared_ptr<const env::Requester> requester = batch->requester();

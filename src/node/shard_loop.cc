@@ -47,6 +47,7 @@ ShardLoop::ShardLoop(ShardLoopOptions options, Services services)
     : options_(options),
       services_(std::move(services)),
       inbox_(services_.loop),
+      write_backlog_({services_.totals, &services_.totals->proposed}),
       made_at_(services_.loop->Now()),
       turned_at_(made_at_) {}
 
@@ -160,11 +161,11 @@ void ShardLoop::PostReadyPass() {
 
 void ShardLoop::RunInPool(replica::Pool pool, const void* asker, env::Task work, env::Task then) {
   const bool applies = pool == replica::Pool::kApplies;
-  if (applies) ++services_.applies->posted;
+  if (applies) ++services_.totals->applies_posted;
   services_.pools.at(static_cast<std::size_t>(pool))
       ->PostFor(asker, [this, applies, work = std::move(work), then = std::move(then)] {
         work();
-        if (applies) ++services_.applies->done;
+        if (applies) ++services_.totals->applies_done;
         services_.loop->Post(then);
       });
 }
@@ -234,11 +235,11 @@ void ShardLoop::Store() {
     const bool leads = slot != nullptr && slot->replica->raft().role() == raft::Role::kPrimary;
     if (!leads) bytes += BytesOf(update.entries);
   }
-  unstored_bytes_ += bytes;
+  services_.totals->unstored_bytes += bytes;
   auto stored = std::make_shared<std::vector<replica::Effects::Stored>>(TakeAll(&effects_.stored));
   services_.log->Append(TakeAll(&effects_.updates), [this, stored, bytes](Status status) {
-    services_.loop->Post([this, stored, bytes, status = std::move(status)] {
-      unstored_bytes_ -= bytes;
+    services_.totals->unstored_bytes -= bytes;  // Not on the loop: it may hang.
+    services_.loop->Post([this, stored, status = std::move(status)] {
       if (!status.ok()) {
         OnFatal(status);
         return;
@@ -313,11 +314,32 @@ void ShardLoop::Deliver(const env::PeerIdentity& from, std::vector<wire::ShardMe
   }
 }
 
+void ShardLoop::DeliverSoon(const env::PeerIdentity& from,
+                            std::vector<wire::ShardMessage> messages) {
+  Totals& totals = *services_.totals;
+  // A loop that hangs fills the total, and leaves each of the others its share.
+  if (totals.undelivered_bytes >= options_.unstored_bytes_max &&
+      undelivered_bytes_ >= options_.unstored_bytes_max / totals.loops) {
+    batching_.dropped_messages += messages.size();
+    return;
+  }
+  std::size_t bytes = messages.capacity() * sizeof(wire::ShardMessage);
+  for (const wire::ShardMessage& one : messages) bytes += wire::EncodedBytesMax(one.message);
+  undelivered_bytes_ += bytes;
+  totals.undelivered_bytes += bytes;
+  auto posted = std::make_shared<std::vector<wire::ShardMessage>>(std::move(messages));
+  services_.loop->Post([this, from, posted, bytes] {
+    undelivered_bytes_ -= bytes;
+    services_.totals->undelivered_bytes -= bytes;
+    Deliver(from, std::move(*posted));
+  });
+}
+
 // [log.follower-window]
 bool ShardLoop::PassesWindow(Slot* slot, raft::Message* message) const {
   const auto* append = std::get_if<raft::AppendRequest>(&message->body);
   if (append == nullptr) return true;
-  if (unstored_bytes_ < options_.unstored_bytes_max) {
+  if (services_.totals->unstored_bytes < options_.unstored_bytes_max) {
     slot->append_dropped_in = Term();
     return true;
   }

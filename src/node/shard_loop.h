@@ -56,7 +56,7 @@ struct ShardLoopOptions {
   /// One message to a peer has at most so many bytes, or carries a single append.
   std::size_t message_bytes_max = std::size_t{4} << 20;
   /// While so many bytes of other nodes' entries wait for the log, large appends are not taken
-  /// [log.follower-window].
+  /// [log.follower-window]. As many may wait for the loops. Both are of the node.
   std::size_t unstored_bytes_max = std::size_t{256} << 20;
   /// A peer that is not heard of for so long wakes all shards: they have their own timers.
   Duration peer_unheard_max = std::chrono::milliseconds(500);
@@ -74,10 +74,19 @@ struct ShardLoopOptions {
 /// on the loop, but for those that say otherwise.
 class ShardLoop final : public replica::Host {
  public:
-  /// Tasks of all of a node's loops in replica::Pool::kApplies.
-  struct ApplyCounts {
-    std::atomic<std::uint64_t> posted{0};
-    std::atomic<std::uint64_t> done{0};
+  /// Of all of a node's loops together. Thread-safe.
+  struct Totals {
+    explicit Totals(std::size_t loops = 1) : loops(loops) {}
+
+    const std::size_t loops;
+    /// Tasks in replica::Pool::kApplies.
+    std::atomic<std::uint64_t> applies_posted = 0;
+    std::atomic<std::uint64_t> applies_done = 0;
+    /// Of followers' entries that the log has been handed and has not stored yet.
+    std::atomic<std::size_t> unstored_bytes = 0;
+    /// Of what DeliverSoon has posted.
+    std::atomic<std::size_t> undelivered_bytes = 0;
+    replica::WriteBacklog::Total proposed;
   };
 
   struct Services {
@@ -125,7 +134,7 @@ class ShardLoop final : public replica::Host {
     /// Where it is above stall_max, primaries stay for so long [liveness.common-stall].
     /// Thread-safe.
     std::function<Duration()> stall_limit = [] { return Duration(0); };
-    std::shared_ptr<ApplyCounts> applies = std::make_shared<ApplyCounts>();
+    std::shared_ptr<Totals> totals = std::make_shared<Totals>();
     /// store_stalled_for() has left zero, or has come back to it.
     std::function<void(bool stalled)> on_store_stall = [](bool) {};
     /// Whether the cluster map has the shard on that node, or on its way there. Thread-safe.
@@ -171,6 +180,8 @@ class ShardLoop final : public replica::Host {
   void RunReadyPass();
 
   void Deliver(const env::PeerIdentity& from, std::vector<wire::ShardMessage> messages);
+  /// The same from another loop. They are lost while too much waits [log.follower-window].
+  void DeliverSoon(const env::PeerIdentity& from, std::vector<wire::ShardMessage> messages);
   /// A part of a snapshot for a replica that is not here, and may be made.
   void Seed(NodeId from, proto::SnapshotMessage message);
   /// What became of the replica that was to be made of such a snapshot.
@@ -204,6 +215,8 @@ class ShardLoop final : public replica::Host {
     std::atomic<std::uint64_t> raft_batches{0};
     /// The entries in them.
     std::atomic<std::uint64_t> sent_entries{0};
+    /// Messages from peers that DeliverSoon has dropped.
+    std::atomic<std::uint64_t> dropped_messages{0};
   };
   [[nodiscard]] const Batching& batching() const { return batching_; }
   /// Answers everything that waits: the node stops.
@@ -416,8 +429,8 @@ class ShardLoop final : public replica::Host {
   replica::Effects effects_;
   /// How many entries the last two log writes had together, about.
   std::size_t recent_entries_ = 0;
-  /// Of followers' entries that the log has been handed and has not stored yet.
-  std::size_t unstored_bytes_ = 0;
+  /// This loop's part of that total.
+  std::atomic<std::size_t> undelivered_bytes_ = 0;
   Batching batching_;
   bool store_posted_ = false;
   bool pass_posted_ = false;

@@ -48,7 +48,7 @@ MonotonicTime ShardLoop::StepDownWhenStalled(MonotonicTime now) {
 void ShardLoop::LookAtStore(MonotonicTime now) {
   // One task alone may wait for its own shard's export.
   const Duration waited =
-      store_watch_.Look(services_.applies->done + 1, services_.applies->posted, now);
+      store_watch_.Look(services_.totals->applies_done + 1, services_.totals->applies_posted, now);
   const bool was_stalled = store_stalled_for_ > Duration(0);
   const bool is_stalled = waited > options_.stall_max;
   store_stalled_for_ = is_stalled ? waited : Duration(0);

@@ -16,17 +16,33 @@ constexpr double kTimeShare = 0.5;
 constexpr double kStretchMax = 4;
 /// A shard that is so many times quicker than expected does not wait behind the others.
 constexpr double kExemptPace = 4;
-/// Probes have 1 MB a second.
+/// Probes have 1 MB a second, those of all loops together.
 constexpr Duration kPauseForAProbedByte = std::chrono::microseconds(1);
+/// Else each small write would take the total's cache line from all other loops.
+constexpr std::size_t kUntoldBytesMax = std::size_t{16} << 10;
 
 }  // namespace
 
 std::size_t WriteBacklog::Enter(std::size_t bytes, MonotonicTime now, Shard* shard) {
-  if (shard->bytes == 0 && now >= shard->exempt_until && now >= next_probe_) {
-    next_probe_ = now + kPauseForAProbedByte * static_cast<Duration::rep>(bytes);
+  if (now >= shard->exempt_until && MayProbe(*shard, now)) {
+    total_->next_probe.store(now + kPauseForAProbedByte * static_cast<Duration::rep>(bytes),
+                             std::memory_order_relaxed);
   }
   shard->bytes += bytes;
-  return bytes_ += bytes;
+  SetOwnBytes(own_bytes_ + bytes);
+  return this->bytes();
+}
+
+void WriteBacklog::Leave(std::size_t bytes, Shard* shard) {
+  shard->bytes -= bytes;
+  SetOwnBytes(own_bytes_ - bytes);
+}
+
+void WriteBacklog::SetOwnBytes(std::size_t bytes) {
+  own_bytes_ = bytes;
+  if (std::max(bytes, told_bytes_) - std::min(bytes, told_bytes_) <= kUntoldBytesMax) return;
+  // Where it has fallen, the sum wraps around.
+  total_->bytes.fetch_add(bytes - std::exchange(told_bytes_, bytes), std::memory_order_relaxed);
 }
 
 void WriteBacklog::OnApplied(const Sample& write, MonotonicTime now, Shard* shard) {
@@ -61,11 +77,11 @@ WriteBacklog::Seconds WriteBacklog::Expected(std::size_t backlog_bytes) const {
 }
 
 bool WriteBacklog::Sheds(const Shard& shard, MonotonicTime deadline, MonotonicTime now) const {
-  if (now >= sheds_until_ || now < shard.exempt_until || bytes_ < kBytesMin) return false;
-  if (shard.bytes == 0 && now >= next_probe_) return false;
+  if (now >= sheds_until_ || now < shard.exempt_until || bytes() < kBytesMin) return false;
+  if (MayProbe(shard, now)) return false;
   // Nothing was applied for long. The bytes may be those of a shard that has lost its majority.
   if (forgot_at_ < now - 4 * kSampleHalfLife) return false;
-  const Seconds expected = Expected(bytes_);
+  const Seconds expected = Expected(bytes());
   return expected > kWaitMin && expected > kTimeShare * (deadline - now);
 }
 

@@ -4,6 +4,10 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <memory>
+#include <type_traits>
+
+#include "server/loop_plan.h"
 
 namespace ringfort::server {
 
@@ -14,17 +18,32 @@ inline std::size_t ThreadNumber() {
   return number;
 }
 
-/// T is thread-safe by itself.
+/// T is thread-safe by itself. A lane is made when a thread first needs it. Thread-safe.
 template <typename T>
 class Lanes {
  public:
+  Lanes() = default;
+  Lanes(const Lanes&) = delete;
+  Lanes& operator=(const Lanes&) = delete;
+  ~Lanes() {
+    for (const auto& lane : lanes_) delete lane.load();
+  }
+
   /// This thread's.
-  [[nodiscard]] T& own() { return lanes_[ThreadNumber() % lanes_.size()].value; }
+  [[nodiscard]] T& own() {
+    std::atomic<Lane*>& place = lanes_[ThreadNumber() % lanes_.size()];
+    Lane* lane = place.load(std::memory_order_acquire);
+    if (lane != nullptr) return lane->value;
+    auto made = std::make_unique<Lane>();
+    return place.compare_exchange_strong(lane, made.get()) ? made.release()->value : lane->value;
+  }
   /// Of all of them: what `read` gives, summed up by +=.
   template <typename Read>
   [[nodiscard]] auto Sum(Read read) const {
-    auto sum = read(lanes_[0].value);
-    for (std::size_t i = 1; i < lanes_.size(); ++i) sum += read(lanes_[i].value);
+    std::invoke_result_t<Read, const T&> sum{};
+    for (const auto& place : lanes_) {
+      if (const Lane* lane = place.load(std::memory_order_acquire)) sum += read(lane->value);
+    }
     return sum;
   }
 
@@ -32,7 +51,8 @@ class Lanes {
   struct alignas(64) Lane {
     T value{};
   };
-  std::array<Lane, 8> lanes_;
+  /// For all loops, and as many other threads.
+  std::array<std::atomic<Lane*>, 2 * kLoopsMax> lanes_{};
 };
 
 }  // namespace ringfort::server

@@ -34,9 +34,10 @@ std::set<std::size_t> AllowedCpus() {
 }
 
 Result<LoopPlan> PlanLoops(std::size_t io_threads, const std::vector<std::string>& loop_cpus,
-                           const std::set<std::size_t>& allowed, std::uint64_t quota) {
+                           const std::set<std::size_t>& allowed, std::uint64_t quota,
+                           std::size_t nodes) {
   if (loop_cpus.empty()) {
-    const std::size_t usable = std::min<std::uint64_t>(allowed.size(), quota);
+    const std::size_t usable = std::min<std::uint64_t>(allowed.size(), quota) / nodes;
     const std::size_t half = std::clamp<std::size_t>(usable / 2, 1, kLoopsMax);
     return LoopPlan{io_threads != 0 ? io_threads : half, {}};
   }
@@ -59,6 +60,12 @@ Result<LoopPlan> PlanLoops(std::size_t io_threads, const std::vector<std::string
     plan.cpus.push_back(*cpu);
   }
   return plan;
+}
+
+PoolPlan PlanPools(std::size_t loops, std::size_t disk_threads) {
+  constexpr std::size_t kReadsLeast = 4;
+  const std::size_t reads = std::max(kReadsLeast, std::min(loops, disk_threads));
+  return {.reads = reads, .applies = reads / 2};
 }
 
 }  // namespace ringfort::server

@@ -10,18 +10,17 @@
 
 #include "node/bootstrap.h"
 #include "ringfort/limits.h"
+#include "server/loop_plan.h"
 
 namespace ringfort::server {
 namespace {
 
-constexpr std::size_t kPoolParallelism = 4;
-constexpr std::size_t kApplyParallelism = 2;
 constexpr std::size_t kLogParallelism = 2;
 constexpr std::size_t kMonitorParallelism = 2;
 constexpr std::uint32_t kEventLinesPerSecond = 10;
 /// Of one shard's log: what its followers usually lack.
 constexpr std::size_t kLogCacheLeast = std::size_t{128} << 10;
-/// Of one loop: several of the largest entries.
+/// Several of the largest entries.
 constexpr std::size_t kUnstoredBytesLeast = 4 * limits::kBatchMax;
 }  // namespace
 
@@ -52,9 +51,8 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
   options.liveness.interval = flags_.heartbeat_interval;
   options.shard_loop.watch_interval = 2 * flags_.heartbeat_interval;
   // What four peers may have waiting for this node.
-  options.shard_loop.unstored_bytes_max = std::max<std::uint64_t>(
-      4 * flags_.memory.peer_outbox_bytes / static_cast<std::uint64_t>(flags_.io_threads),
-      kUnstoredBytesLeast);
+  options.shard_loop.unstored_bytes_max =
+      std::max<std::uint64_t>(4 * flags_.memory.peer_outbox_bytes, kUnstoredBytesLeast);
   options.shard_loop.stall_max = flags_.election_timeout;
   // Two heartbeats before the timers of those who hear of nothing else run out.
   options.shard_loop.peer_unheard_max = flags_.election_timeout - 2 * flags_.heartbeat_interval;
@@ -77,8 +75,9 @@ Status Server::OpenNode(ring::ClusterConfig config) {
     loops_.push_back(std::make_unique<net::EventLoop>());
   }
   OpenTraces();
-  pool_ = std::make_unique<net::BlockingPool>(kPoolParallelism, "pool", disk_threads_);
-  apply_pool_ = std::make_unique<net::BlockingPool>(kApplyParallelism, "apply", disk_threads_);
+  const PoolPlan pools = PlanPools(loops_.size(), disk_threads_);
+  pool_ = std::make_unique<net::BlockingPool>(pools.reads, "pool", disk_threads_);
+  apply_pool_ = std::make_unique<net::BlockingPool>(pools.applies, "apply", disk_threads_);
   log_pool_ = std::make_unique<net::BlockingPool>(kLogParallelism, "log-reads");
   chunk_pool_ = std::make_unique<net::BlockingPool>(1, "chunks");
   shard_pool_ = std::make_unique<net::BlockingPool>(1, "whole-shards");

@@ -99,7 +99,7 @@ DEFINE_string(
     "clocks a hypervisor may stop)");
 DEFINE_uint32(io_threads, 0,
               "event loops, 1 to 64; 0: as many as --loop_cpus names, else half of the processors "
-              "that it may use, or of its control group's quota");
+              "that it may use, or of its control group's quota, shared among --nodes_on_machine");
 DEFINE_string(loop_cpus, "",
               "N,...: pins each event loop to a processor, by its number from 0 on; none: the "
               "kernel chooses. For processors that no other program keeps busy");
@@ -134,7 +134,9 @@ DEFINE_uint64(client_mb_per_s, 0,
               "as --client_requests_per_s, for the bytes of its requests and answers, in MiB");
 DEFINE_uint32(client_scans, 0, "so many scans each client may have under way here; 0: no limit");
 DEFINE_uint32(client_connections, 0, "so many connections each client may have here; 0: no limit");
-DEFINE_uint32(nodes_on_machine, 1, "how many nodes share the memory that --memory_mb=0 stands for");
+DEFINE_uint32(nodes_on_machine, 1,
+              "how many nodes share the memory and the processors that --memory_mb=0 and "
+              "--io_threads=0 stand for");
 DEFINE_uint32(cache_mb, 0, "block cache for all shards, in MiB; 0: two fifths of --memory_mb");
 DEFINE_bool(
     page_cache_reads, true,
@@ -393,8 +395,8 @@ Result<ServerFlags> ParseServerFlags(int argc, char** argv) {
   if (!via.ok()) return via.status();
   const auto memory = ShareMemory();
   if (!memory.ok()) return memory.status();
-  const auto loops =
-      PlanLoops(FLAGS_io_threads, SplitList(FLAGS_loop_cpus), AllowedCpus(), GroupProcessors());
+  const auto loops = PlanLoops(FLAGS_io_threads, SplitList(FLAGS_loop_cpus), AllowedCpus(),
+                               GroupProcessors(), FLAGS_nodes_on_machine);
   if (!loops.ok()) return loops.status();
   ServerFlags flags;
   flags.page_cache_reads = FLAGS_page_cache_reads;

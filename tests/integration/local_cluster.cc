@@ -5,8 +5,11 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <fstream>
+#include <iterator>
 #include <optional>
+#include <sstream>
 #include <thread>
 #include <utility>
 
@@ -114,6 +117,9 @@ std::vector<std::string> LocalCluster::Words(std::uint32_t node) const {
     words.insert(words.end(), {"--join=" + address(1) + "," + address(2),
                                "--listen=" + address(node), "--zone=z" + std::to_string(node)});
   }
+  const char* const for_all = std::getenv("RINGFORT_NODE_FLAGS");  // NOLINT: nobody sets any
+  std::istringstream more(for_all == nullptr ? "" : for_all);
+  words.insert(words.end(), std::istream_iterator<std::string>(more), {});
   words.insert(words.end(), flags_.begin(), flags_.end());
   return words;
 }

@@ -148,6 +148,7 @@ void OwnNodes::Start(std::uint32_t id, const std::vector<std::string>& flags) {
   } else if (machines_ != nullptr && options_.server.empty()) {
     words.emplace_back("--insecure");  // Nobody else reaches the addresses of these machines.
   }
+  if (options_.mixed_loops && id % 2 == 0) words.emplace_back("--io_threads=3");
   if (!node.peer_via.empty()) words.push_back(node.peer_via);
   if (id <= options_.nodes) {
     words.push_back("--config=" + (options_.dir / "cluster.textproto").string());

@@ -41,6 +41,8 @@ struct OwnNodesOptions {
   bool power_disks = false;
   /// They talk TLS, and so must their clients.
   bool secure = false;
+  /// Nodes with an even id have three event loops, however few processors the machine has.
+  bool mixed_loops = false;
   /// More flags for every node.
   std::vector<std::string> flags = {};
 };

@@ -136,6 +136,7 @@ class ChaosRun {
                                  .separate_machines = options_.separate_machines,
                                  .power_disks = options_.power_disks,
                                  .secure = options_.secure,
+                                 .mixed_loops = true,
                                  .flags = {"--memory_mb=" + std::to_string(kMemoryMb),
                                            "--log_segment_mb=8", "--log_mb=64"}});
     if (!nodes.ok()) return nodes.status();

@@ -45,6 +45,7 @@ proto::NodeStatus SomeStatus() {
                            "requests_unreadable",
                            "requests_denied",
                            "peer_malformed",
+                           "raft_messages_dropped",
                            "peer_messages_too_large",
                            "replicas_quarantined",
                            "replicas_quiesced",

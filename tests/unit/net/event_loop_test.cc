@@ -4,9 +4,11 @@
 #include <gtest/gtest.h>
 #include <time.h>
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <thread>
 #include <vector>
 
 #include "net/blocking_pool.h"
@@ -198,6 +200,56 @@ TEST(ATurn, RunsDeferredTasksThenWritesAndOnlyThenYields) {
     loop.Post([&] { order.Put(1); });
   });
   for (int i = 1; i <= 5; ++i) EXPECT_EQ(order.Next(), i);
+  loop.Stop();
+}
+
+// [node.loops-take-turns]
+TEST(ALoop, LetsAskersTakeTurnsAndOtherTasksComeBetween) {
+  EventLoop loop;
+  Mailbox<int> order;
+  const int greedy = 0;
+  const int modest = 0;
+  RunOn(&loop, [&] {
+    for (int i = 0; i < 20; ++i) {
+      loop.PostFor(&greedy, [&order, i] {
+        std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        order.Put(i);
+      });
+    }
+    loop.PostFor(&modest, [&] { order.Put(-2); });
+    loop.Post([&] { order.Put(-1); });
+  });
+  std::vector<int> ran;
+  while (ran.size() < 22) ran.push_back(*order.Next());
+  EXPECT_LE(std::ranges::find(ran, -1) - ran.begin(), 6);
+  std::erase(ran, -1);
+  EXPECT_EQ(ran[1], -2);
+  std::erase(ran, -2);
+  EXPECT_TRUE(std::ranges::is_sorted(ran));
+  loop.Stop();
+}
+
+TEST(ALoop, GivesAskersAsMuchTimeAsItsOtherWork) {
+  EventLoop loop;
+  Mailbox<int> others_ran;
+  int others = 0;
+  const env::Task other = [&] {
+    std::this_thread::sleep_for(std::chrono::milliseconds(4));
+    ++others;
+    loop.Post(other);
+  };
+  RunOn(&loop, [&] {
+    loop.Post(other);
+    for (int i = 0; i < 100; ++i) {
+      loop.PostFor(nullptr, [] {
+        for (const Duration end = ThreadCpuTime() + std::chrono::microseconds(200);
+             ThreadCpuTime() < end;)
+          continue;
+      });
+    }
+    loop.PostFor(nullptr, [&] { others_ran.Put(others); });
+  });
+  EXPECT_LT(others_ran.Next(), 50);  // 5 on a quiet machine.
   loop.Stop();
 }
 

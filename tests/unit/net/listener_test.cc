@@ -836,6 +836,50 @@ TEST_F(ListenerTest, PeersMessagesReachTheControlLoopInOrderFromAnyLoop) {
   EXPECT_EQ(listener_->counters().closed_old_boot, 1U);
 }
 
+// [liveness.inbox]. The run: a loop hangs, and no shard of the other loops hears that peer.
+TEST_F(ListenerTest, APeerIsHeardWhileTheLoopThatAcceptedItHangs) {
+  Open();
+  const auto on_the_first_loop = Client();
+  RawSocket peer(listener_->port());
+  const LocalIdentity two{"local", {}, {NodeId(2), Incarnation{2, 1}, BootNumber(2)}, false};
+  peer.WriteFrame(FrameType::kHello, 0,
+                  MakePeerHello(two, NodeId(1), env::Lane::kBulk, env::DialNumber(1)));
+  FrameType type{};
+  std::uint64_t id = 0;
+  proto::HelloReply reply;
+  ASSERT_TRUE(peer.ReadFrame(&type, &id, &reply));
+  RunOn(&second_, [&] {
+    std::string frame;
+    wire::AppendFrame(&frame, FrameType::kPeer, 0, std::string_view("heard"));
+    peer.Write(frame);
+    EXPECT_EQ(gate_.messages.Next(), "2:heard");
+  });
+  EXPECT_EQ(listener_->counters().open_connections, 2U);
+}
+
+TEST_F(ListenerTest, AnswersOfAnotherLoopLeaveAtTheEndOfItsTurnAndHoldUpNoOthers) {
+  Open();
+  const auto client = Client();
+  Ask(client.get(), 3);
+  std::vector<IncomingRequest> held;
+  while (held.size() < 3) held.push_back(*requests_.held.Next());
+  const auto answer = [&held](std::size_t id) {
+    held[id - 1].responder->Send(held[id - 1].request_id, proto::Response());
+  };
+  RunOn(&first_, [] {});  // Until it has written what it had.
+  RunOn(&second_, [&] {
+    const std::uint64_t written = listener_->counters().traffic.bytes_out;
+    answer(1);
+    for (int turn = 0; turn < 5; ++turn) RunOn(&first_, [] {});
+    EXPECT_EQ(listener_->counters().traffic.bytes_out, written);
+    RunOn(&first_, [&] { answer(2); });
+    for (const std::uint64_t id : {1U, 2U}) AnswerTo(id, client.get());
+    RunOn(&first_, [] {});
+    answer(3);
+  });
+  AnswerTo(3, client.get());
+}
+
 TEST_F(ListenerTest, StoppingSaysGoodbyeAndLateAnswersGoNowhere) {
   Open();
   const auto client = Client();

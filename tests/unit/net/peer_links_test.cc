@@ -435,8 +435,8 @@ TEST(PeerLinksTest, TellsWhoAnswersAtAnAddress) {
   EXPECT_EQ(identify("no address"), "nobody");
 }
 
-// The messages were read, and wait for the control loop, when it lets the newer connection in.
-TEST(PeerLinksTest, WhatWasReadFromAReplacedConnectionIsNotDelivered) {
+// The messages have come, and wait for the control loop, when it lets the newer connection in.
+TEST(PeerLinksTest, WhatCameOnAReplacedConnectionIsNotDelivered) {
   TestNode one(1, 1);
   const auto older = DialAsTwo(&one, 1);  // On the other loop, as is every second one.
   ASSERT_TRUE(ReadsReply(older.get()));
@@ -447,16 +447,11 @@ TEST(PeerLinksTest, WhatWasReadFromAReplacedConnectionIsNotDelivered) {
   std::promise<void> release;
   one.control()->Post([&] { release.get_future().wait(); });
   const auto bytes_in = [&] { return one.listener()->counters().traffic.bytes_in.load(); };
-  const auto until_read = [&](std::uint64_t before) {
-    ASSERT_TRUE(Eventually([&] { return bytes_in() > before; }));
-    RunOn(one.other(), [] {});  // What it read is with the control loop.
-  };
-  std::uint64_t before = bytes_in();
+  const std::uint64_t before = bytes_in();
   const auto newer = DialAsTwo(&one, 2);
-  until_read(before);
-  before = bytes_in();
+  EXPECT_TRUE(Eventually([&] { return bytes_in() > before; }));
+  RunOn(one.other(), [] {});  // The newer one is on its way to the control loop.
   Say(older.get(), "late");
-  until_read(before);
   Say(newer.get(), "second");
   release.set_value();
   EXPECT_EQ(NextMessage(&one), "message 2 bulk second");

@@ -29,12 +29,15 @@ class HandLoop final : public env::Loop {
  public:
   /// They take a millisecond.
   bool others_run = false;
+  /// What on_thread() says.
+  bool is_callers = false;
 
   void PostAfterOthers(env::Task task) override {
     if (!others_run) return Post(std::move(task));
     RunAt(Now() + std::chrono::milliseconds(1), std::move(task));
   }
   void Post(env::Task task) override { tasks_.push_back(std::move(task)); }
+  [[nodiscard]] bool on_thread() const override { return is_callers; }
   [[nodiscard]] MonotonicTime Now() const override { return now_; }
   env::TimerId RunAt(MonotonicTime when, env::Task task) override {
     timers_.emplace(std::pair(when, ++last_), std::move(task));

@@ -146,26 +146,78 @@ TEST_F(ManyFollowers, ThatHaveAppliedTogetherDriftApart) {
   EXPECT_EQ(batches, 50);
 }
 
+/// Of node 2, with the replica's next entry.
+raft::AppendRequest NextAppend(LoneLoop* world, std::size_t bytes) {
+  raft::AppendRequest append;
+  append.previous_index = world->raft().log().last_index();
+  append.previous_term = Term(3);
+  append.primary_last = append.previous_index + 1;
+  append.entries = {{Term(3), append.primary_last, raft::EntryKind::kCommand,
+                     SharedBytes(std::string(bytes, 'v'))}};
+  return append;
+}
+
+bool Takes(LoneLoop* world, std::size_t bytes) {
+  const raft::AppendRequest append = NextAppend(world, bytes);
+  world->Hear(2, Term(3), append);
+  return world->raft().log().last_index() == append.primary_last;
+}
+
 // [log.follower-window]. The run: the log stalls, and each of 1,024 shards gets a put of 1 MB.
 TEST(FollowersOfASlowLog, TakeNoLargeAppendsBeyondTheirBound) {
   LoneLoop world(3, {.unstored_bytes_max = 250'000});
   world.Follow(2, Term(3));
-  const auto takes = [&world](std::size_t bytes) {
-    raft::AppendRequest append;
-    append.previous_index = world.raft().log().last_index();
-    append.previous_term = Term(3);
-    append.primary_last = append.previous_index + 1;
-    append.entries = {{Term(3), append.primary_last, raft::EntryKind::kCommand,
-                       SharedBytes(std::string(bytes, 'v'))}};
-    world.Hear(2, Term(3), append);
-    return world.raft().log().last_index() == append.primary_last;
-  };
+  const auto takes = [&world](std::size_t bytes) { return Takes(&world, bytes); };
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(takes(100'000)) << "what is stored does not count";
   world.StallDisk();
   for (int i = 0; i < 3; ++i) EXPECT_TRUE(takes(100'000)) << i;
   EXPECT_TRUE(takes(10'000));
   EXPECT_FALSE(takes(100'000));
   EXPECT_FALSE(takes(0)) << "each answer would have the large one sent again";
+}
+
+class TwoLoops : public testing::Test {
+ protected:
+  TwoLoops() {
+    first_.Follow(2, Term(3));
+    second_.Follow(2, Term(3));
+  }
+
+  /// Runs no task.
+  static void DeliverSoon(LoneLoop* world, const raft::AppendRequest& append) {
+    const raft::Message message{LoneLoop::MemberOn(2), LoneLoop::MemberOn(1), Term(3), append};
+    world->shards().DeliverSoon(Peer(2), {{LoneLoop::kShard, message}});
+  }
+
+  LoneLoop first_{3, {.unstored_bytes_max = 250'000}, std::make_shared<ShardLoop::Totals>(2)};
+  LoneLoop second_{3, {.unstored_bytes_max = 250'000}, first_.totals};
+};
+
+// [log.follower-window]
+TEST_F(TwoLoops, ShareOneBoundForTheLog) {
+  first_.StallDisk();
+  second_.StallDisk();
+  for (LoneLoop* world : {&first_, &second_, &first_}) EXPECT_TRUE(Takes(world, 100'000));
+  EXPECT_FALSE(Takes(&second_, 100'000));
+}
+
+// [log.follower-window]. The run: a loop hangs, and each of its shards gets a put of 1 MB.
+TEST_F(TwoLoops, OneThatHangsKeepsLittleAndTakesNothingFromTheOther) {
+  for (int i = 0; i < 100; ++i) DeliverSoon(&first_, NextAppend(&first_, 100'000));
+  EXPECT_LT(first_.totals->undelivered_bytes, 350'000U);
+  const auto takes = [](LoneLoop* world) {
+    const raft::AppendRequest append = NextAppend(world, 100'000);
+    DeliverSoon(world, append);
+    world->loop().RunTasks();
+    return world->raft().log().last_index() == append.primary_last;
+  };
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(takes(&second_)) << i;
+  for (int i = 0; i < 3; ++i) DeliverSoon(&second_, NextAppend(&second_, 100'000));
+  EXPECT_EQ(second_.shards().batching().dropped_messages, 1U) << "two have filled its share";
+  second_.loop().RunTasks();
+  first_.loop().RunTasks();
+  EXPECT_EQ(first_.totals->undelivered_bytes, 0U);
+  EXPECT_TRUE(takes(&first_));
 }
 
 }  // namespace

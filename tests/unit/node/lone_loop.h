@@ -25,7 +25,11 @@ class LoneLoop {
   /// Not the node's number, so that mistaking them shows.
   static ReplicaId MemberOn(std::uint32_t node) { return ReplicaId(node + 10); }
 
-  explicit LoneLoop(std::uint32_t voters = 3, ShardLoopOptions options = {}) : voters_(voters) {
+  /// `totals`: as another's, for a further loop of its node.
+  explicit LoneLoop(
+      std::uint32_t voters = 3, ShardLoopOptions options = {},
+      std::shared_ptr<ShardLoop::Totals> totals = std::make_shared<ShardLoop::Totals>())
+      : totals(std::move(totals)), voters_(voters) {
     MakeShardLoop(options);
     Add(kShard);
     shards_->Start();
@@ -152,7 +156,7 @@ class LoneLoop {
   FeatureLevel level;
   Duration stall_limit{0};
   storage::DiskRoom own_room = storage::DiskRoom::kEnough;
-  std::shared_ptr<ShardLoop::ApplyCounts> applies = std::make_shared<ShardLoop::ApplyCounts>();
+  const std::shared_ptr<ShardLoop::Totals> totals;
 
  private:
   void MakeShardLoop(ShardLoopOptions options) {
@@ -160,7 +164,7 @@ class LoneLoop {
     services.self = NodeId(1);
     services.loop = &loop_;
     services.pools = {&loop_, &loop_, &loop_, &loop_, &loop_};
-    services.applies = applies;
+    services.totals = totals;
     services.transport = &transport_;
     services.log = &log_;
     services.on_leads = [](ShardId, std::optional<Term>, const std::vector<NodeId>&) {};

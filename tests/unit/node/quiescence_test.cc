@@ -203,9 +203,9 @@ TEST_F(QuiescedPrimary, StaysAPrimaryAndSilent) {
 
 // [liveness.stalled-apply]
 TEST_F(QuiescedPrimary, HandsOverWhenAppliesOfOtherShardsStandStill) {
-  world_.applies->posted = 10;
+  world_.totals->applies_posted = 10;
   for (int i = 0; i < 3; ++i) {
-    ++world_.applies->done;
+    ++world_.totals->applies_done;
     Acks(1s, {2, 3});
     EXPECT_EQ(world_.Sent(RaftKind::kTimeoutNow), 0);
   }
@@ -216,9 +216,9 @@ TEST_F(QuiescedPrimary, HandsOverWhenAppliesOfOtherShardsStandStill) {
 TEST_F(QuiescedFollower, TellsWhenAppliesOfOtherShardsStandStillAndGoOn) {
   Quiesce();
   world_.Sent(RaftKind::kAppendReply);
-  world_.applies->posted = 1;  // That alone says nothing of the store.
+  world_.totals->applies_posted = 1;  // That alone says nothing of the store.
   for (const bool stands_still : {true, false}) {
-    ++(stands_still ? world_.applies->posted : world_.applies->done);
+    ++(stands_still ? world_.totals->applies_posted : world_.totals->applies_done);
     world_.Beat(2, list_, 1s);
     EXPECT_EQ(world_.raft().applies_slowly(), stands_still);
     EXPECT_EQ(world_.Sent(RaftKind::kAppendReply), 1);

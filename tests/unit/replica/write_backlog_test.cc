@@ -51,6 +51,23 @@ TEST_F(WriteBacklogTest, MostOfWhatIsAppliedIsInTimeThoughTwiceTooMuchComes) {
   EXPECT_GT(in_time, 2400) << "of 3,000";
 }
 
+// The same run on nodes with 8 loops: none had a long backlog of its own.
+TEST_F(WriteBacklogTest, CountsTheWritesOfAllLoops) {
+  const auto total = std::make_shared<WriteBacklog::Total>();
+  WriteBacklog own(total);
+  WriteBacklog other(total);
+  WriteBacklog::Shard others_shard;
+  other.Enter(kLong, now_, &others_shard);
+  const std::size_t backlog_bytes = own.Enter(1000, now_, &shard_);
+  EXPECT_EQ(backlog_bytes, kLong + 1000);
+  own.OnApplied({1000, backlog_bytes, 400ms, true}, now_, &shard_);
+  EXPECT_TRUE(own.Sheds(shard_, now_ + 300ms, now_));
+  EXPECT_FALSE(other.Sheds(others_shard, now_ + 300ms, now_)) << "none of its writes was late";
+  other.Leave(kLong, &others_shard);
+  EXPECT_EQ(own.bytes(), 1000U);
+  EXPECT_FALSE(own.Sheds(shard_, now_ + 300ms, now_));
+}
+
 TEST_F(WriteBacklogTest, AWriteWithEnoughTimeIsTaken) {
   Overload();
   EXPECT_TRUE(Sheds(790ms));

@@ -20,6 +20,8 @@ TEST(LoopPlan, HasHalfOfTheAllowedProcessorsWithinItsBounds) {
   EXPECT_TRUE(PlanLoops(0, {}, many)->cpus.empty());
   EXPECT_EQ(PlanLoops(0, {}, many, /*quota=*/4)->count, 2U);
   EXPECT_EQ(PlanLoops(8, {}, many, /*quota=*/4)->count, 8U);
+  EXPECT_EQ(PlanLoops(0, {}, many, /*quota=*/4, /*nodes=*/3)->count, 1U);
+  EXPECT_EQ(PlanLoops(0, {}, many, /*quota=*/16, /*nodes=*/3)->count, 2U);
 }
 
 TEST(LoopPlan, HasALoopForEachProcessorThatIsNamed) {
@@ -29,6 +31,15 @@ TEST(LoopPlan, HasALoopForEachProcessorThatIsNamed) {
     EXPECT_EQ(plan->count, 3U);
     EXPECT_EQ(plan->cpus, (std::vector<std::size_t>{12, 0, 12}));
   }
+}
+
+// [node.disk-threads]
+TEST(PoolPlan, GrowsWithTheLoopsUpToTheDiskThreads) {
+  EXPECT_EQ(PlanPools(1, 32).reads, 4U);
+  EXPECT_EQ(PlanPools(1, 2).applies, 2U);
+  EXPECT_EQ(PlanPools(16, 32).reads, 16U);
+  EXPECT_EQ(PlanPools(16, 32).applies, 8U);
+  EXPECT_EQ(PlanPools(64, 32).reads, 32U);
 }
 
 TEST(LoopPlan, SaysWhatIsWrong) {
