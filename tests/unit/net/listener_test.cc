@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <future>
 #include <map>
 #include <memory>
 #include <thread>
@@ -62,13 +63,14 @@ class ListenerTest : public testing::Test {
     first_.Stop();
     second_.Stop();
   }
-  void Open(const ListenerOptions& options = {}) {
+  void Open(const ListenerOptions& options = {}) { OpenOn({&first_, &second_}, options); }
+  void OpenOn(std::vector<EventLoop*> loops, const ListenerOptions& options = {}) {
     ListenerHooks hooks;
     hooks.identity = NodeOne;
     hooks.requests = &requests_;
     hooks.peers = &gate_;
     hooks.on_event = [this](const std::string& line) { events_.Put(line); };
-    auto listener = Listener::Open("127.0.0.1:0", {&first_, &second_}, std::move(hooks), options);
+    auto listener = Listener::Open("127.0.0.1:0", std::move(loops), std::move(hooks), options);
     ASSERT_TRUE(listener.ok()) << listener.status().ToString();
     listener_ = *std::move(listener);
   }
@@ -84,6 +86,12 @@ class ListenerTest : public testing::Test {
     EXPECT_EQ(type, FrameType::kHelloReply);
     EXPECT_EQ(reply.node(), 1U);
     return socket;
+  }
+
+  static proto::Hello HelloOfNode(std::uint32_t node, std::uint64_t boot = 2) {
+    return MakePeerHello(
+        {"local", {}, {NodeId(node), Incarnation{node, 1}, BootNumber(boot)}, false}, NodeId(1),
+        env::Lane::kBulk, env::DialNumber(1));
   }
 
   static proto::Request RequestOfShard(std::uint32_t shard) {
@@ -806,17 +814,11 @@ TEST_F(ListenerTest, AnAnswerOverTheFrameLimitIsAnError) {
 
 TEST_F(ListenerTest, PeersMessagesReachTheControlLoopInOrderFromAnyLoop) {
   Open();
-  const auto peer = [](std::uint32_t node, std::uint64_t boot) {
-    return LocalIdentity{
-        "local", {}, {NodeId(node), Incarnation{node, 1}, BootNumber(boot)}, false};
-  };
   std::vector<std::unique_ptr<RawSocket>> sockets;
   for (std::uint32_t node : {2U, 3U}) {  // One on each loop.
     auto& socket = sockets.emplace_back(std::make_unique<RawSocket>(listener_->port()));
     std::string bytes;
-    ASSERT_TRUE(wire::AppendFrame(
-        &bytes, FrameType::kHello, 0,
-        MakePeerHello(peer(node, 2), NodeId(1), env::Lane::kBulk, env::DialNumber(1))));
+    ASSERT_TRUE(wire::AppendFrame(&bytes, FrameType::kHello, 0, HelloOfNode(node)));
     for (int i = 0; i < 1000; ++i) {
       wire::AppendFrame(&bytes, FrameType::kPeer, 0, std::string_view(std::to_string(i)));
     }
@@ -830,8 +832,7 @@ TEST_F(ListenerTest, PeersMessagesReachTheControlLoopInOrderFromAnyLoop) {
   sockets.front()->Close();
   EXPECT_EQ(gate_.closed.Next(), 2U);
   RawSocket old(listener_->port());
-  old.WriteFrame(FrameType::kHello, 0,
-                 MakePeerHello(peer(4, 1), NodeId(1), env::Lane::kBulk, env::DialNumber(1)));
+  old.WriteFrame(FrameType::kHello, 0, HelloOfNode(4, /*boot=*/1));
   EXPECT_EQ(old.ReadGoodbye(), kOldCopy);
   EXPECT_EQ(listener_->counters().closed_old_boot, 1U);
 }
@@ -841,9 +842,7 @@ TEST_F(ListenerTest, APeerIsHeardWhileTheLoopThatAcceptedItHangs) {
   Open();
   const auto on_the_first_loop = Client();
   RawSocket peer(listener_->port());
-  const LocalIdentity two{"local", {}, {NodeId(2), Incarnation{2, 1}, BootNumber(2)}, false};
-  peer.WriteFrame(FrameType::kHello, 0,
-                  MakePeerHello(two, NodeId(1), env::Lane::kBulk, env::DialNumber(1)));
+  peer.WriteFrame(FrameType::kHello, 0, HelloOfNode(2));
   FrameType type{};
   std::uint64_t id = 0;
   proto::HelloReply reply;
@@ -855,6 +854,26 @@ TEST_F(ListenerTest, APeerIsHeardWhileTheLoopThatAcceptedItHangs) {
     EXPECT_EQ(gate_.messages.Next(), "2:heard");
   });
   EXPECT_EQ(listener_->counters().open_connections, 2U);
+}
+
+// Else the connection would arrive at a listener that is gone.
+TEST_F(ListenerTest, AStopWaitsForAPeerOnItsWayToTheControlLoop) {
+  OpenOn({&second_});
+  RawSocket peer(listener_->port());
+  const auto client = Client();
+  std::future<void> stop;
+  RunOn(&first_, [&] {
+    peer.WriteFrame(FrameType::kHello, 0, HelloOfNode(2));
+    ASSERT_TRUE(Reaches(listener_->counters().open_connections, 1));
+    stop = std::async(std::launch::async, [this] { listener_->Stop({Code::kCancelled, "stop"}); });
+    EXPECT_EQ(client->ReadGoodbye(), Code::kCancelled);
+    client->Close();
+    EXPECT_EQ(stop.wait_for(std::chrono::milliseconds(200)), std::future_status::timeout);
+  });
+  ASSERT_TRUE(stop.valid());
+  stop.get();
+  EXPECT_EQ(peer.ReadBytes(), "") << "it was welcomed";
+  EXPECT_EQ(listener_->counters().open_connections, 0U);
 }
 
 TEST_F(ListenerTest, AnswersOfAnotherLoopLeaveAtTheEndOfItsTurnAndHoldUpNoOthers) {

@@ -117,6 +117,7 @@ class TrustTest : public tls::WithAuthority {
     group_.Shutdown({Code::kCancelled, "the test ends"});
     listener_.reset();
     loop_.Stop();
+    control_loop_.Stop();
   }
 
   void Open(Trust trust) {
@@ -190,8 +191,10 @@ class TrustTest : public tls::WithAuthority {
   std::shared_ptr<tls::Keyring> keyring_;
   Mailbox<std::string> events_;
   EventLoop loop_;
+  /// Peers move there.
+  EventLoop control_loop_;
   ConnectionGroup group_;
-  Within within_{&loop_};
+  Within within_{&control_loop_};
   std::unique_ptr<Listener> listener_;
   /// Where Ask dials.
   std::uint16_t port_ = 0;
@@ -353,6 +356,21 @@ TEST_F(TrustTest, ARevocationCountsForWhoHadConnectedAndSaidNothing) {
   const std::string dir = Make(auth::Role::kOperator, "ada");
   RawTls ada(listener_->port(), **tls::Credentials::Load(dir), [&] {
     while (listener_->counters().open_connections < 1) std::this_thread::yield();
+    ASSERT_TRUE(tls::Revoke(dir_, dir).ok());
+    std::filesystem::copy(dir_ + "/" + tls::kRevokedFile, dir_ + "/1");
+    Reload();
+  });
+  EXPECT_THAT(events_.Next(), testing::Optional(HasSubstr("not taken any more")));
+}
+
+// No loop has its connection then, so Recheck does not find it.
+TEST_F(TrustTest, ARevocationCountsForAPeerOnItsWayToTheControlLoop) {
+  OpenWithTls();
+  const std::string dir = Make(auth::Role::kNode, "2");
+  RawTls peer(listener_->port(), **tls::Credentials::Load(dir));
+  RunOn(&control_loop_, [&] {
+    peer.socket.Write(peer.Seal(FrameType::kHello, HelloOfNode(2)));
+    ASSERT_TRUE(Eventually([this] { return listener_->counters().open_connections == 0; }));
     ASSERT_TRUE(tls::Revoke(dir_, dir).ok());
     std::filesystem::copy(dir_ + "/" + tls::kRevokedFile, dir_ + "/1");
     Reload();
