@@ -41,6 +41,14 @@ class TimedTest(unittest.TestCase):
         self.assertGreater(float(Output([*words, "--case=2"]).split(" a second, ")[1].split()[0]), 0.02)
         self.assertIn("there is no case 99", subprocess.run([*words, "--case=99"], capture_output=True, text=True).stderr)
 
+    @unittest.skipUnless(syscalls.CanCount(), "needs perf and root")
+    @unittest.skipIf(SANITIZED, "what goes in one send depends on the speed of the code")
+    def test_puts_share_their_sends(self):
+        words = "syscalls --only=put-64 --rounds=1 --seconds=1 --format=json"
+        one_loop = os.environ | {"RINGFORT_NODE_FLAGS": "--io_threads=1"}
+        nodes, _ = json.loads(Output([ROOT / "scripts/bench", *words.split()], env=one_loop))["syscalls"]
+        self.assertLessEqual(nodes["sends"], 60)  # For 100 puts (decision 0051).
+
     def test_loads(self):
         with Cluster(shards=4) as cluster:
             plot = cluster.home / "plot.svg"
@@ -243,7 +251,7 @@ class ScriptTest(unittest.TestCase):
     def test_reads_of_a_slow_disk_overlap(self):
         """[node.disk-threads]"""
         keys = "--keys=6000", "--value_bytes=4000"
-        with SlowDiskCluster(flags="--cache_mb=4 --write_buffer_mb=8 --disk_threads=8", read_us=20_000, shards=16) as cluster:
+        with SlowDiskCluster(flags="--cache_mb=4 --write_buffer_mb=8 --disk_threads=8 --io_threads=1", read_us=20_000, shards=16) as cluster:
             def ThreadsAfter(pool, *load, outstanding=32):
                 cluster.BenchWithoutErrors(*load, "--phase=run", f"--outstanding={outstanding}", "--seconds=600ms", "--warmup=1ms", "--timeout=30s")
                 return [path.read_text().strip() for path in pathlib.Path(f"/proc/{cluster.Pids()[0]}/task").glob("*/comm")].count(pool)
@@ -272,9 +280,6 @@ class ScriptTest(unittest.TestCase):
         nodes, client = json.loads(Output([ROOT / "scripts/bench", *words.replace("put-1", "blocking-get-1").split()]))["syscalls"]
         self.assertLess(nodes["polls"], 1.7 * nodes["receives"])  # Decision 0074.
         self.assertGreater(client["futexes"], 0)
-        one_loop = os.environ | {"RINGFORT_NODE_FLAGS": "--io_threads=1"}
-        nodes, _ = json.loads(Output([ROOT / "scripts/bench", *words.replace("put-1", "put-64").split()], env=one_loop))["syscalls"]
-        self.assertLessEqual(nodes["sends"], 60)  # Decision 0051.
 
     def test_more_than_5_percent_more_instructions_fail(self):
         def Compare(put):
