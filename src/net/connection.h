@@ -62,8 +62,8 @@ inline bool FailsAtHandshake(const CloseReason& reason) {
          reason.kind == Kind::kEnded || reason.kind == Kind::kBroken;
 }
 
-/// Belongs to one loop; begins there by Adopt() or Dial() and calls its handler there. Send(),
-/// Close() and SayGoodbye() are thread-safe, the rest is for the loop.
+/// Belongs to one loop; begins there by Adopt(), Dial() or another's MoveTo(), and calls its
+/// handler there. Send(), Close() and SayGoodbye() are thread-safe, the rest is for the loop.
 ///
 /// What is sent in one turn of the loop leaves in one system call at the end of the turn; while a
 /// write is under way, all that is sent meanwhile makes the next one. Another loop that sends wakes

@@ -142,7 +142,7 @@ void Replica::Receive(const env::PeerIdentity& from, const raft::Message& messag
 void Replica::Tick(MonotonicTime now) {
   if (stopped_) return;
   for (const auto& [id, progress] : raft_.progress()) {
-    raft_.SetTakesCommands(id, host_->RoomOf(NodeOf(id)) != storage::DiskRoom::kExhausted);
+    raft_.SetTakesCommands(id, !IsExhausted(id));
   }
   raft_.Tick(now);
   RunSenders();
