@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <string>
 
 #include "base/check.h"
@@ -92,16 +93,23 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string segment = EncodeSegmentHeader(header).substr(0, kSegmentHeaderBytes);
   segment += raw ? std::string(input) : BuildBatches(input, header);
   segment.resize(kSegmentBytes);
-  std::ofstream(dir + "/" + SegmentName(1), std::ios::binary) << segment;
+  const std::string path = dir + "/" + SegmentName(1);
+  std::ofstream(path, std::ios::binary) << segment;
 
   const auto listed = ReadLog(dir, [](const LogLine& line) { RF_CHECK(!line.ToString().empty()); });
-  RF_CHECK(listed.ok());
   Options options;
   options.dir = dir;
   options.incarnation = kIncarnation;
   options.segment_bytes = kSegmentBytes;
   options.disk = &disk;
   auto wal = Wal::Open(options);
+  if (!listed.ok()) {  // As if a newer release had written it [release.unknown-stops].
+    RF_CHECK(listed.status().code() == ringfort::Code::kUnsupported) << listed.status().ToString();
+    RF_CHECK(wal.status().code() == ringfort::Code::kUnsupported) << wal.status().ToString();
+    std::ifstream file(path, std::ios::binary);
+    RF_CHECK(std::string(std::istreambuf_iterator<char>(file), {}) == segment);
+    return 0;
+  }
   RF_CHECK(wal.ok() == (listed->verdict != Verdict::kDamaged))
       << VerdictName(listed->verdict) << " but " << wal.status().ToString();
   if (!wal.ok()) return 0;
