@@ -2,8 +2,10 @@
 #include <gtest/gtest.h>
 
 #include <iostream>
+#include <string>
 #include <vector>
 
+#include "ringfort/peer.pb.h"
 #include "tests/sim/cluster/world.h"
 
 namespace ringfort::sim {
@@ -76,6 +78,47 @@ TEST_P(HostilePeersTest, HarmNobodyElse) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HostilePeersTest, testing::Range<std::uint64_t>(1, 9));
+
+// The short run that tests/fuzz/peer_message_fuzz.cc takes.
+constexpr std::uint32_t kHearingNodes = 3;
+
+Outcome Hear(const std::vector<std::string>& lies, bool tamed) {
+  return World({.nodes = kHearingNodes, .shards = 1, .clients = 1, .hostile = true})
+      .Hear(lies, tamed);
+}
+
+/// From each replica to each: that it leads a later term, in which an entry is committed. It is
+/// tried at each of the first indexes.
+std::vector<std::string> ForgedAppends() {
+  std::vector<std::string> lies;
+  for (std::uint64_t previous = 1; previous < 20; ++previous) {
+    proto::PeerMessage message;
+    for (std::uint32_t pair = 0; pair < kHearingNodes * kHearingNodes; ++pair) {
+      proto::RaftMessage* raft = message.mutable_raft()->add_messages();
+      raft->set_from(1 + pair / kHearingNodes);
+      raft->set_to(1 + pair % kHearingNodes);
+      raft->set_term(100);
+      proto::AppendRequest* append = raft->mutable_append_request();
+      append->set_previous_index(previous);
+      append->set_previous_term(1);
+      append->set_commit(previous + 1);
+      proto::LogEntry* entry = append->add_entries();
+      entry->set_index(previous + 1);
+      entry->set_term(100);
+    }
+    lies.push_back(message.SerializeAsString());
+  }
+  return lies;
+}
+
+TEST(HeardLiesTest, HarmNobodyWhenTamed) {
+  EXPECT_EQ(Hear(ForgedAppends(), /*tamed=*/true).wrong, std::vector<std::string>());
+}
+
+// So lies reach the shards, and the run notices harm.
+TEST(HeardLiesTest, DoHarmButFailNoCheckWhenBelieved) {
+  EXPECT_NE(Hear(ForgedAppends(), /*tamed=*/false).wrong, std::vector<std::string>());
+}
 
 TEST(RepeatabilityTest, EqualSeedsGiveEqualRuns) {
   for (const std::uint64_t seed : {101, 102}) {

@@ -19,25 +19,31 @@ constexpr std::uint32_t kFirstStranger = 60;
 }  // namespace
 
 HostilePeers::HostilePeers(Events* events, Network* network,
-                           const std::vector<std::unique_ptr<SimulatedNode>>* nodes,
-                           std::vector<std::string> script, Random random)
+                           const std::vector<std::unique_ptr<SimulatedNode>>* nodes, Random random)
     : events_(events),
       network_(network),
       nodes_(nodes),
-      script_(std::move(script)),
       random_(random),
       faulty_(static_cast<std::uint32_t>(1 + random_.Below(nodes->size()))) {}
 
 // Some of each kind, by the tag with which it begins: else there would be heartbeats only.
 void HostilePeers::Overhear(std::string_view message) {
   if (message.size() < 2) return;
-  Overheard& kind = overheard_[std::string(message.substr(0, message[0] < 0 ? 2 : 1))];
+  Kind& kind = overheard_[std::string(message.substr(0, message[0] < 0 ? 2 : 1))];
   ++kind.heard;
   if (kind.messages.size() == kOverheardMax) {
     if (kind.heard % 17 != 0) return;
     kind.messages.pop_front();
   }
   kind.messages.emplace_back(message);
+}
+
+std::vector<std::string> HostilePeers::Overheard() const {
+  std::vector<std::string> all;
+  for (const auto& [tag, kind] : overheard_) {
+    all.insert(all.end(), kind.messages.begin(), kind.messages.end());
+  }
+  return all;
 }
 
 void HostilePeers::Start() {
@@ -55,7 +61,6 @@ void HostilePeers::Next() {
 }
 
 std::string HostilePeers::NextMessage() {
-  if (said_ < script_.size()) return script_[said_];
   if (overheard_.empty() || random_.OneIn(3)) return MakeUp(random_).SerializeAsString();
   const auto kind =
       std::next(overheard_.begin(), static_cast<std::ptrdiff_t>(random_.Below(overheard_.size())));
@@ -90,14 +95,23 @@ void HostilePeers::Lie() {
   if (victim.id() == faulty_ || random_.OneIn(3)) {
     SayAsStranger(victim.id(), message);
   } else {
-    SayAsMember(victim.id(), message);
+    SayAsMember(victim.id(), message, /*tamed=*/true);
   }
 }
 
-void HostilePeers::SayAsMember(NodeId to, std::string_view bytes) {
+void HostilePeers::SayToAll(const std::string& bytes, bool tamed) {
+  ++said_;
+  for (const auto& victim : *nodes_) {
+    if (!victim->running()) continue;
+    if (victim->id() != faulty_) SayAsMember(victim->id(), bytes, tamed);
+    SayAsStranger(victim->id(), bytes);
+  }
+}
+
+void HostilePeers::SayAsMember(NodeId to, std::string_view bytes, bool tamed) {
   proto::PeerMessage message;
   std::string said(bytes);
-  if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+  if (tamed && message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     // How the cluster began, the first nodes are believed.
     const bool begins = message.has_bootstrap_answer() || message.has_bootstrap_record();
     if (begins && !(*nodes_)[to.value() - 1]->node().has_record()) return;

@@ -19,15 +19,18 @@ namespace ringfort::sim {
 
 class HostilePeers {
  public:
-  /// `script`: what is said first, each a PeerMessage or not; then at random.
   HostilePeers(Events* events, Network* network,
-               const std::vector<std::unique_ptr<SimulatedNode>>* nodes,
-               std::vector<std::string> script, Random random);
+               const std::vector<std::unique_ptr<SimulatedNode>>* nodes, Random random);
 
   /// What nodes say to each other is said again, bent.
   void Overhear(std::string_view message);
+  [[nodiscard]] std::vector<std::string> Overheard() const;
+  /// Until Stop they lie at random.
   void Start();
   void Stop() { stopped_ = true; }
+  /// Every node that runs hears it now: from the faulty member, and from a stranger. Not
+  /// `tamed`: the member says it as it is, may be believed, and may do harm.
+  void SayToAll(const std::string& bytes, bool tamed);
   /// How much was said.
   [[nodiscard]] std::uint64_t said() const { return said_; }
 
@@ -35,7 +38,7 @@ class HostilePeers {
   void Next();
   void Lie();
   [[nodiscard]] std::string NextMessage();
-  void SayAsMember(NodeId to, std::string_view bytes);
+  void SayAsMember(NodeId to, std::string_view bytes, bool tamed);
   void SayAsStranger(NodeId to, const std::string& bytes);
   /// A client says that a node is where nobody is.
   void MoveToNowhere(const SimulatedNode& node);
@@ -43,15 +46,14 @@ class HostilePeers {
   Events* const events_;
   Network* const network_;
   const std::vector<std::unique_ptr<SimulatedNode>>* const nodes_;
-  const std::vector<std::string> script_;
   Random random_;
   /// The one that is faulty.
   const NodeId faulty_;
-  struct Overheard {
+  struct Kind {
     std::deque<std::string> messages;
     std::uint64_t heard = 0;
   };
-  std::map<std::string, Overheard> overheard_;
+  std::map<std::string, Kind> overheard_;
   std::uint64_t said_ = 0;
   bool stopped_ = false;
 };

@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/check.h"
 #include "raft/quorum.h"
 
 namespace ringfort::sim {
@@ -26,6 +27,9 @@ constexpr std::uint64_t kHostileSeed = 0x6c696573;
 // As soon as the meta group's primary counts a node as dead: few of them lead for long here, and
 // each counts anew.
 constexpr Duration kRepairAfter = 3s;
+// Of World::Hear: a lie has arrived before the next is said, and heartbeats follow the last.
+constexpr Duration kBetweenLies = 3ms;
+constexpr Duration kAfterLies = 200ms;
 
 ring::ClusterConfig ConfigOf(const WorldOptions& options) {
   ring::ClusterConfig config;
@@ -106,7 +110,7 @@ World::World(const WorldOptions& options)
       [this](std::string_view checker, const std::string& what) { Complain(checker, what); },
       Random(~options_.seed));
   if (options_.hostile) {
-    hostile_ = std::make_unique<HostilePeers>(&events_, &network_, &nodes_, options_.lies,
+    hostile_ = std::make_unique<HostilePeers>(&events_, &network_, &nodes_,
                                               Random(options_.seed ^ kHostileSeed));
   }
 }
@@ -197,7 +201,34 @@ Outcome World::Run() {
   if (is_well() && recoveries_->Wanted()) RecoveryPhase();
   const std::uint64_t before_degraded = events_.step();
   if (is_well() && options_.degrades) DegradedPhase();
-  Judge(before_degraded);
+  return End(began, before_degraded);
+}
+
+Outcome World::Hear(const std::vector<std::string>& lies, bool tamed) {
+  const MonotonicTime began = events_.now();
+  for (const auto& node : nodes_) node->Start();
+  events_.RunUntil(began + 5s, [this] { return nodes_.front()->node().map() != nullptr; });
+  for (const auto& client : clients_) client->Start();
+  const bool connected = events_.RunUntil(began + 5s, [this] {
+    return std::ranges::all_of(clients_, [](const auto& client) { return client->connected(); });
+  });
+  RF_CHECK(connected) << "the cluster does not come up";
+  for (const auto& client : clients_) client->Stop();  // They call only when told.
+  ProveEveryShard();
+  for (const std::string& lie : lies) {
+    SimulatedClient& client = *clients_.front();
+    client.Call(Operation::Kind::kPut, client.RegisterKey(0, 0));
+    hostile_->SayToAll(lie, tamed);
+    events_.RunUntil(events_.now() + kBetweenLies);
+  }
+  events_.RunUntil(events_.now() + kAfterLies);
+  ProveEveryShard();
+  AwaitEqualReplicas();
+  return End(began, events_.step());
+}
+
+Outcome World::End(MonotonicTime began, std::uint64_t counted_until) {
+  Judge(counted_until);
   outcome_.trace_hash = events_.trace.hash();
   outcome_.states_compared = watch_.states_compared();
   outcome_.requests_taken = operator_ == nullptr ? 0 : operator_->taken();

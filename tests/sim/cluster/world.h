@@ -34,9 +34,8 @@ struct WorldOptions {
   std::uint32_t clients = 4;
   /// How long things go wrong.
   Duration safety_phase = std::chrono::seconds(20);
-  /// Peers lie, too (hostile_peers.h); what they say first, each a message or not.
+  /// Peers lie, too (hostile_peers.h).
   bool hostile = false;
-  std::vector<std::string> lies = {};
   /// Only this fault happens, one of Faults::Names(); empty: all.
   std::string only = {};
   /// At the end, faults of disks last, and the cluster has to serve in spite of them.
@@ -76,14 +75,21 @@ class World {
  public:
   explicit World(const WorldOptions& options);
   ~World();
-  /// Once.
+  /// Once, and only one of the two.
   Outcome Run();
+  /// A short run without faults, of a hostile world: the cluster serves, hears these lies, each a
+  /// PeerMessage or not, and must serve again. `tamed`: as HostilePeers::SayToAll has it.
+  Outcome Hear(const std::vector<std::string>& lies, bool tamed);
+  /// Of a hostile world: some messages of each kind that its nodes have sent.
+  [[nodiscard]] std::vector<std::string> Overheard() const { return hostile_->Overheard(); }
 
  private:
   void Complain(std::string_view checker, const std::string& what);
   void MakeNodes(std::vector<std::uint32_t>* ends);
   void MakeClients(std::vector<std::uint32_t>* ends);
   void Look();
+  /// Judges the history, and sums the run up.
+  Outcome End(MonotonicTime began, std::uint64_t counted_until);
   void SafetyPhase();
   /// Every shard must be served again, every request answered well, all replicas be equal.
   void LivenessPhase();
