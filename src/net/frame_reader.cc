@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/check.h"
 #include "base/pieces.h"
 
 namespace ringfort::net {
@@ -23,10 +24,12 @@ FrameReader::FrameReader(std::size_t buffer_bytes, ByteBudget* memory)
       memory_(memory) {}
 
 std::span<char> FrameReader::Room() {
+  // A header is read whole before anything grows: PassOver needs its id.
+  const bool fits = wanted_bytes_ <= capacity_ || end_ - begin_ < wire::kFrameHeaderBytes;
   if (begin_ == end_) {
     begin_ = end_ = 0;
     if (capacity_ < buffer_bytes_ || capacity_ > kept_bytes_) Reallocate(buffer_bytes_);
-  } else if (capacity_ - end_ < capacity_ / 4 && begin_ > 0 && wanted_bytes_ <= capacity_) {
+  } else if (capacity_ - end_ < capacity_ / 4 && begin_ > 0 && fits) {
     std::memmove(buffer_.get(), buffer_.get() + begin_, end_ - begin_);
     end_ -= begin_;
     begin_ = 0;
@@ -84,10 +87,9 @@ Status FrameReader::Cut(std::size_t frames_max, std::size_t frame_bytes_max) {
 }
 
 std::uint64_t FrameReader::PassOver() {
-  // Its header is whole: a buffer that has to grow holds more than that.
-  std::uint64_t request_id = 0;
-  std::memcpy(&request_id, buffer_.get() + begin_ + wire::kFrameRequestIdOffset,
-              sizeof(request_id));
+  RF_CHECK(end_ - begin_ >= wire::kFrameHeaderBytes);
+  const auto request_id =
+      LoadLittle<std::uint64_t>(buffer_.get() + begin_ + wire::kFrameRequestIdOffset);
   bytes_to_skip_ = wanted_bytes_ - (end_ - begin_);
   begin_ = end_ = 0;
   return request_id;

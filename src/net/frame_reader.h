@@ -18,8 +18,8 @@ namespace ringfort::net {
 /// Of one thread. Its memory grows with what has arrived, never with what a header claims.
 class FrameReader {
  public:
-  /// `buffer_bytes`: where the memory begins, and what is kept between frames. What is beyond takes
-  /// of `memory`, which may be null and outlives this.
+  /// `buffer_bytes`: where the memory begins, and what is kept between frames; at least a header.
+  /// What is beyond takes of `memory`, which may be null and outlives this.
   FrameReader(std::size_t buffer_bytes, ByteBudget* memory);
 
   /// Where the next bytes are to be read to. Empty: there is no memory for the frame that has begun

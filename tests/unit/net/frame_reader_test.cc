@@ -116,5 +116,22 @@ TEST(FrameReader, WhatTheBudgetDoesNotCoverIsPassedOver) {
   EXPECT_EQ(passed_over, 7U);
 }
 
+// Its length is known before its id has come. What lies behind the buffer is nobody's id.
+TEST(FrameReader, AFrameWhoseHeaderEndsTheBufferIsPassedOverByItsOwnId) {
+  constexpr std::size_t kLargeBuffer = std::size_t{64} << 10;  // Any growth takes of the budget.
+  constexpr std::uint64_t kId = 0x0102030405060708;
+  for (std::size_t there = 1; there <= wire::kFrameHeaderBytes; ++there) {
+    ByteBudget budget(0);
+    FrameReader reader(kLargeBuffer, &budget);
+    const std::string bytes =
+        FrameOf(1, kLargeBuffer - wire::kFrameHeaderBytes - there) + FrameOf(kId, 2 * kLargeBuffer);
+    for (std::size_t fed = 0; !reader.Room().empty();) {
+      fed += Feed(&reader, std::string_view(bytes).substr(fed));
+      ASSERT_TRUE(reader.Cut(SIZE_MAX, limits::kFrameMax).ok());
+    }
+    EXPECT_EQ(reader.PassOver(), kId) << there << " bytes of its header were in the buffer";
+  }
+}
+
 }  // namespace
 }  // namespace ringfort::net
