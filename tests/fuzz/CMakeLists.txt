@@ -17,6 +17,8 @@ endfunction()
 
 ringfort_fuzz_target(wal_recovery_fuzz LINKS ringfort_wal)
 ringfort_fuzz_target(frame_fuzz LINKS ringfort_wire)
+ringfort_fuzz_target(frame_reader_fuzz LINKS ringfort_net)
+ringfort_fuzz_target(stored_fuzz LINKS ringfort_replica ringfort_rocks)
 ringfort_fuzz_target(point_request_fuzz LINKS ringfort_wire)
 ringfort_fuzz_target(peer_message_fuzz LINKS ringfort_sim_cluster)
 ringfort_fuzz_target(handshake_fuzz LINKS ringfort_net)

@@ -8,17 +8,24 @@
 #include "features/features.h"
 #include "net/boot_ledger.h"
 #include "net/handshake.h"
+#include "tests/fuzz/goal.h"
 #include "tests/fuzz/node_credentials.h"
 #include "tls/session.h"
 
 namespace ringfort::fuzz {
 namespace {
 
-net::LocalIdentity NodeOne() {
+Goal takes_hello("a node's hello with its starts is taken");
+Goal takes_reply("a reply is taken");
+
+/// Who the golden samples are meant for, and who answers in them.
+constexpr NodeId kGoldenNode(3);
+
+net::LocalIdentity Self(NodeId id) {
   net::LocalIdentity local;
-  local.cluster_name = "fuzz";
-  local.cluster_id = {1, 2};
-  local.self = {NodeId(1), {3, 4}, BootNumber(5), features::kNewest};
+  local.cluster_name = "cluster";
+  local.cluster_id = {0x0707070707070707, 0x0707070707070707};
+  local.self = {id, {3, 4}, BootNumber(5), features::kNewest};
   local.cluster_level = FeatureLevel(1);
   return local;
 }
@@ -32,10 +39,12 @@ void TakeAsTls(const std::string& bytes) {
 
 void TakeAsHello(const std::string& bytes) {
   proto::Hello hello;
-  if (!hello.ParseFromString(bytes) || !net::CheckHello(hello, NodeOne()).ok()) return;
+  if (!hello.ParseFromString(bytes) || !net::CheckHello(hello, Self(kGoldenNode)).ok()) return;
   if (hello.role() != proto::Hello::PEER) return;
-  RF_CHECK(hello.cluster_name() == "fuzz" && hello.node() > 1 && hello.knows_level() >= 1);
+  RF_CHECK(hello.cluster_name() == "cluster" && hello.knows_level() >= 1);
   const net::PeerHello peer = net::DecodePeerHello(hello).value();
+  RF_CHECK(peer.peer.node != NodeId() && peer.peer.node != kGoldenNode);
+  takes_hello.Reach(!peer.lineage.empty());
   env::PeerIdentity seen = peer.peer;
   seen.boot = BootNumber(7);
   net::BootLedger ledger;
@@ -46,9 +55,11 @@ void TakeAsHello(const std::string& bytes) {
 void TakeAsReply(const std::string& bytes) {
   proto::HelloReply reply;
   if (!reply.ParseFromString(bytes)) return;
-  const auto remote = net::CheckHelloReply(reply, "fuzz", NodeOne().cluster_id, NodeId(2));
-  if (!remote.ok() || !net::CheckLevels(*remote, NodeOne()).ok()) return;
-  RF_CHECK(reply.node() == 2 && reply.cluster_level() <= features::kNewest.value());
+  const net::LocalIdentity self = Self(NodeId(2));
+  const auto remote = net::CheckHelloReply(reply, self.cluster_name, self.cluster_id, kGoldenNode);
+  if (!remote.ok() || !net::CheckLevels(*remote, self).ok()) return;
+  RF_CHECK(remote->node.node == kGoldenNode && remote->cluster_level <= features::kNewest);
+  takes_reply.Reach();
 }
 
 }  // namespace

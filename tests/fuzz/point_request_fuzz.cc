@@ -7,11 +7,15 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "tests/fuzz/goal.h"
 #include "wire/frame.h"
 #include "wire/point_request.h"
 
 namespace ringfort::wire {
 namespace {
+
+fuzz::Goal reads_large_put("a put of a large value is read in place");
+fuzz::Goal reads_large_entry("a large entry is read in place");
 
 template <typename Message>
 void CheckRead(std::string_view bytes, const Message& read) {
@@ -35,10 +39,12 @@ void Check(std::string_view bytes) {
     points.Add(1, *point);
     CheckRead(bytes, RequestOf(points[0]));
     CheckWritten(OwnedPointRequest(*point), FrameType::kRequest, RequestOf(*point));
+    reads_large_put.Reach(point->has_large_value());
   }
   if (const std::optional<GotEntry> got = DecodeGot(bytes)) {
     CheckRead(bytes, ResponseOf(*got));
     CheckWritten(*got, FrameType::kResponse, ResponseOf(*got));
+    reads_large_entry.Reach(bytes.size() > kInlineValueBytesMax);
   }
   if (const std::optional<LogIndex> version = DecodeWritten(bytes)) {
     proto::Response read;

@@ -18,6 +18,7 @@
 #include "replica/state_machine.h"
 #include "ring/placement.h"
 #include "sim/memory_shard_store.h"
+#include "tests/fuzz/goal.h"
 #include "wire/command_codec.h"
 #include "wire/request_parts.h"
 
@@ -25,6 +26,10 @@ namespace ringfort::fuzz {
 namespace {
 
 constexpr std::size_t kRequestsMax = 16;
+
+Goal gets("a get finds what was written");
+Goal scans("a scan finds what was written");
+Goal changes("the cluster map is changed");
 
 /// One copy of the only shard.
 class Copy {
@@ -47,6 +52,8 @@ class Copy {
     replica::ReadTime time{machine_->shard_time(), machine_->shard_time()};
     proto::Response response;
     RF_CHECK(replica::AnswerRead(*data_, read, storage::ReadDepth::kDisk, &time, &response).ok());
+    gets.Reach(std::ranges::any_of(response.got().entries(), &proto::Entry::found));
+    scans.Reach(!response.scan_page().entries().empty());
   }
   std::uint64_t Hash() {
     RF_CHECK(data_->Flush().ok());
@@ -88,6 +95,7 @@ void ChangeCluster(const proto::MetaRequest& request, meta::State* state) {
                                   : meta::ChangeAccess(*state, request.change_access());
   if (!change.ok()) return;
   *state = change->next;
+  changes.Reach();
   const Status whole = ring::CheckMap(state->map);
   RF_CHECK(whole.ok()) << whole.ToString();
 }
@@ -107,11 +115,22 @@ raft::Entry EntryOf(const proto::Request& request, std::uint64_t index) {
   return {Term(1), LogIndex(index), raft::EntryKind::kCommand, wire::EncodeCommand(command)};
 }
 
+/// A fuzzer does not guess which sessions are open: one that no request can have opened is taken
+/// for the first, with its next write.
+void PutIntoSession(proto::Write* write, std::uint64_t index) {
+  if (write->session() <= kRequestsMax + 1) return;
+  write->set_session(1);
+  write->set_sequence(index);
+}
+
 void TakeRequests(std::string_view bytes) {
   static const meta::State first = ThreeNodes();
   meta::State state = first;
-  std::vector<raft::Entry> log;
+  proto::Request open_session;
+  open_session.mutable_open_session();
+  std::vector<raft::Entry> log{EntryOf(open_session, 1)};
   Copy primary;
+  primary.CatchUp(log);
   for (std::size_t i = 0; i < kRequestsMax && !bytes.empty(); ++i) {
     const std::string_view one = bytes.substr(1, static_cast<std::uint8_t>(bytes.front()));
     bytes.remove_prefix(1 + one.size());
@@ -119,6 +138,8 @@ void TakeRequests(std::string_view bytes) {
     if (!wire::HasFewParts(one) || !request.ParseFromString(std::string(one))) continue;
     JudgeRights(request);
     if (request.has_meta()) ChangeCluster(request.meta(), &state);
+    request.set_shard(0);
+    if (request.has_write()) PutIntoSession(request.mutable_write(), log.size() + 1);
     if (!node::CheckShardRequest(request, /*shards=*/1, features::kNewest).ok()) continue;
     if (request.has_get() || request.has_scan()) {
       primary.Answer(request);
