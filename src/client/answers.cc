@@ -111,7 +111,7 @@ void Engine::OnRefused(Call* call, const Status& why) {
 
 void Engine::OnSuccess(Call* call, wire::Answer&& answer) {
   Node* node = call->asked;
-  if (answer->has_map()) {
+  if (call->request.has_get_map()) {
     const MapVersion before = routing_.map().version;
     const bool is_left_out =
         call->request.get_map().newer_than() != 0 && answer->map().version() == 0;

@@ -548,6 +548,15 @@ TEST_F(FindClusterTest, WaitsForAClusterThatIsBeingCreated) {
   EXPECT_THAT(Find({FakeCluster::Address(1)}, 1s).message(), HasSubstr("waiting for node 3"));
 }
 
+// A client without a map would end its process at the first call.
+TEST_F(FindClusterTest, AnAnswerWithoutAMapIsNone) {
+  cluster_.answer = [](std::uint32_t node, const proto::Request&) {
+    return node == 1 ? std::optional(proto::Response()) : std::nullopt;
+  };
+  EXPECT_THAT(Find({FakeCluster::Address(1)}, 1s).message(), HasSubstr("cluster map"));
+  EXPECT_TRUE(Find({FakeCluster::Address(1), FakeCluster::Address(2)}, 1s).ok());
+}
+
 TEST_F(FindClusterTest, AWayLongerThanATryIsNoHindrance) {
   cluster_.service_time = [](std::uint32_t, const proto::Request&) { return Duration(1s); };
   EXPECT_TRUE(Find({FakeCluster::Address(1), FakeCluster::Address(2)}, 10s).ok());
