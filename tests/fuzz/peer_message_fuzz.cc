@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "tests/fuzz/messages.h"
 #include "tests/sim/cluster/lies.h"
 #include "tests/sim/cluster/world.h"
 
@@ -20,9 +21,6 @@ extern "C" std::size_t LLVMFuzzerMutate(std::uint8_t* data, std::size_t size, st
 namespace ringfort::sim {
 namespace {
 
-constexpr std::size_t kMessagesMax = 16;
-/// Stands between the messages of an input, so that a golden sample is an input as it is.
-constexpr std::string_view kSeparator = "\xfe\xfeNEXT";
 constexpr std::string_view kUntamed = "UNTAMED";
 
 /// The same for each input: what was overheard in one run fits the next.
@@ -30,20 +28,10 @@ WorldOptions Options() {
   return {.seed = 1, .shards = 1, .clients = 1, .hostile = true};
 }
 
-std::vector<std::string> Split(std::string_view input) {
-  std::vector<std::string> messages;
-  while (messages.size() < kMessagesMax) {
-    const std::size_t end = input.find(kSeparator);
-    messages.emplace_back(input.substr(0, end));
-    if (end == std::string_view::npos) break;
-    input.remove_prefix(end + kSeparator.size());
-  }
-  return messages;
-}
-
 std::string Join(const std::vector<std::string>& messages) {
   std::string input = messages.front();
-  for (std::size_t i = 1; i < messages.size(); ++i) input.append(kSeparator).append(messages[i]);
+  for (std::size_t i = 1; i < messages.size(); ++i)
+    input.append(fuzz::kSeparator).append(messages[i]);
   return input;
 }
 
@@ -87,14 +75,16 @@ extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t s
                                                std::size_t size_max, unsigned seed) {
   using namespace ringfort::sim;
   ringfort::Random random(seed);
-  std::vector<std::string> messages = Split({reinterpret_cast<const char*>(data), size});
+  std::vector<std::string> messages =
+      ringfort::fuzz::Split({reinterpret_cast<const char*>(data), size});
   for (std::uint64_t left = 1 + random.Below(4); left > 0; --left) Mutate(&messages, random);
   return Join(messages).copy(reinterpret_cast<char*>(data), size_max);
 }
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace ringfort::sim;
-  std::vector<std::string> lies = Split({reinterpret_cast<const char*>(data), size});
+  std::vector<std::string> lies =
+      ringfort::fuzz::Split({reinterpret_cast<const char*>(data), size});
   const bool tamed = std::erase(lies, kUntamed) == 0;
   const Outcome outcome = World(Options()).Hear(lies, tamed);
   if (!tamed) return 0;
