@@ -5,90 +5,46 @@
 // Lies amid faults are the work of `ringfort-sim --hostile`, whose runs are too long for a fuzzer.
 #include <cstddef>
 #include <cstdint>
-#include <iostream>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/check.h"
-#include "base/random.h"
-#include "tests/fuzz/messages.h"
-#include "tests/sim/cluster/lies.h"
-#include "tests/sim/cluster/world.h"
+#include "tests/fuzz/short_run.h"
 
-extern "C" std::size_t LLVMFuzzerMutate(std::uint8_t* data, std::size_t size, std::size_t size_max);
-
-namespace ringfort::sim {
+namespace ringfort::fuzz {
 namespace {
 
 constexpr std::string_view kUntamed = "UNTAMED";
 
-/// The same for each input: what was overheard in one run fits the next.
-WorldOptions Options() {
-  return {.seed = 1, .shards = 1, .clients = 1, .hostile = true};
-}
-
-std::string Join(const std::vector<std::string>& messages) {
-  std::string input = messages.front();
-  for (std::size_t i = 1; i < messages.size(); ++i)
-    input.append(fuzz::kSeparator).append(messages[i]);
-  return input;
-}
-
-std::string AnyOverheard(Random& random) {
+std::string AnyMessage(Random& random) {
   static const std::vector<std::string> overheard = [] {
-    World world(Options());
-    RF_CHECK(world.Hear({}, /*tamed=*/true).wrong.empty());
+    sim::World world(SmallWorld());
+    RF_CHECK(world.Hear({}, sim::Speaker::kTamedPeers).wrong.empty());
     return world.Overheard();
   }();
-  return overheard[random.Below(overheard.size())];
+  if (random.OneIn(4)) return std::string(kUntamed);
+  return random.OneIn(3) ? sim::MakeUp(random).SerializeAsString()
+                         : overheard[random.Below(overheard.size())];
 }
 
-void MutateBytes(std::string* message) {
-  const std::size_t size = message->size();
-  message->resize(size + 16);
-  message->resize(
-      LLVMFuzzerMutate(reinterpret_cast<std::uint8_t*>(message->data()), size, message->size()));
-}
-
-/// Runs are too few for a fuzzer to guess the ids of the cluster, or lengths that fit.
-void Mutate(std::vector<std::string>* messages, Random& random) {
-  const auto one = messages->begin() + static_cast<std::ptrdiff_t>(random.Below(messages->size()));
-  const auto place = random.OneIn(2) ? one : messages->end();
-  switch (random.Below(10)) {
-    case 0: messages->insert(place, AnyOverheard(random)); break;
-    case 1: messages->insert(place, MakeUp(random).SerializeAsString()); break;
-    case 2:
-      if (messages->size() > 1) messages->erase(one);
-      break;
-    case 3: messages->emplace(place, kUntamed); break;
-    case 4:
-    case 5: MutateBytes(&*one); break;
-    default: *one = Bend(*one, random);
-  }
+void Say(std::vector<std::string> lies) {
+  const bool tamed = std::erase(lies, kUntamed) == 0;
+  const sim::Outcome outcome =
+      sim::World(SmallWorld()).Hear(lies, tamed ? sim::Speaker::kTamedPeers : sim::Speaker::kPeers);
+  RF_CHECK(!tamed || outcome.wrong.empty()) << outcome.wrong.front();
 }
 
 }  // namespace
-}  // namespace ringfort::sim
+}  // namespace ringfort::fuzz
 
 extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t size,
                                                std::size_t size_max, unsigned seed) {
-  using namespace ringfort::sim;
-  ringfort::Random random(seed);
-  std::vector<std::string> messages =
-      ringfort::fuzz::Split({reinterpret_cast<const char*>(data), size});
-  for (std::uint64_t left = 1 + random.Below(4); left > 0; --left) Mutate(&messages, random);
-  return Join(messages).copy(reinterpret_cast<char*>(data), size_max);
+  using namespace ringfort;
+  return fuzz::MutateMessages(data, size, size_max, Random(seed), fuzz::AnyMessage);
 }
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace ringfort::sim;
-  std::vector<std::string> lies =
-      ringfort::fuzz::Split({reinterpret_cast<const char*>(data), size});
-  const bool tamed = std::erase(lies, kUntamed) == 0;
-  const Outcome outcome = World(Options()).Hear(lies, tamed);
-  if (!tamed) return 0;
-  for (const std::string& line : outcome.wrong) std::cerr << line << "\n";
-  RF_CHECK(outcome.wrong.empty());
+  ringfort::fuzz::Say(ringfort::fuzz::Split({reinterpret_cast<const char*>(data), size}));
   return 0;
 }

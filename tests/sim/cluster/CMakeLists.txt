@@ -1,6 +1,6 @@
 add_library(ringfort_sim_cluster STATIC
   degraded_phase.cc faults.cc hostile_peers.cc lies.cc local_caller.cc moves.cc network.cc operator.cc
-  recoveries.cc simulated_client.cc simulated_node.cc stranger.cc upgrades.cc watch.cc world.cc)
+  recoveries.cc short_run.cc simulated_client.cc simulated_node.cc stranger.cc upgrades.cc watch.cc world.cc)
 target_include_directories(ringfort_sim_cluster PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(ringfort_sim_cluster PUBLIC
   ringfort_client ringfort_net ringfort_node ringfort_sim ringfort_sim_checkers)

@@ -79,12 +79,12 @@ TEST_P(HostilePeersTest, HarmNobodyElse) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HostilePeersTest, testing::Range<std::uint64_t>(1, 9));
 
-// The short run that tests/fuzz/peer_message_fuzz.cc takes.
+// The short run that fuzzers take.
 constexpr std::uint32_t kHearingNodes = 3;
 
-Outcome Hear(const std::vector<std::string>& lies, bool tamed) {
+Outcome Hear(const std::vector<std::string>& lies, Speaker speaker) {
   return World({.nodes = kHearingNodes, .shards = 1, .clients = 1, .hostile = true})
-      .Hear(lies, tamed);
+      .Hear(lies, speaker);
 }
 
 /// From each replica to each: that it leads a later term, in which an entry is committed. It is
@@ -112,12 +112,12 @@ std::vector<std::string> ForgedAppends() {
 }
 
 TEST(HeardLiesTest, HarmNobodyWhenTamed) {
-  EXPECT_EQ(Hear(ForgedAppends(), /*tamed=*/true).wrong, std::vector<std::string>());
+  EXPECT_EQ(Hear(ForgedAppends(), Speaker::kTamedPeers).wrong, std::vector<std::string>());
 }
 
 // So lies reach the shards, and the run notices harm.
 TEST(HeardLiesTest, DoHarmButFailNoCheckWhenBelieved) {
-  EXPECT_NE(Hear(ForgedAppends(), /*tamed=*/false).wrong, std::vector<std::string>());
+  EXPECT_NE(Hear(ForgedAppends(), Speaker::kPeers).wrong, std::vector<std::string>());
 }
 
 TEST(RepeatabilityTest, EqualSeedsGiveEqualRuns) {

@@ -6,7 +6,6 @@
 #include <sstream>
 #include <utility>
 
-#include "base/check.h"
 #include "raft/quorum.h"
 
 namespace ringfort::sim {
@@ -27,9 +26,6 @@ constexpr std::uint64_t kHostileSeed = 0x6c696573;
 // As soon as the meta group's primary counts a node as dead: few of them lead for long here, and
 // each counts anew.
 constexpr Duration kRepairAfter = 3s;
-// Of World::Hear: a lie has arrived before the next is said, and heartbeats follow the last.
-constexpr Duration kBetweenLies = 3ms;
-constexpr Duration kAfterLies = 200ms;
 
 ring::ClusterConfig ConfigOf(const WorldOptions& options) {
   ring::ClusterConfig config;
@@ -204,34 +200,11 @@ Outcome World::Run() {
   return End(began, before_degraded);
 }
 
-Outcome World::Hear(const std::vector<std::string>& lies, bool tamed) {
-  const MonotonicTime began = events_.now();
-  for (const auto& node : nodes_) node->Start();
-  events_.RunUntil(began + 5s, [this] { return nodes_.front()->node().map() != nullptr; });
-  for (const auto& client : clients_) client->Start();
-  const bool connected = events_.RunUntil(began + 5s, [this] {
-    return std::ranges::all_of(clients_, [](const auto& client) { return client->connected(); });
-  });
-  RF_CHECK(connected) << "the cluster does not come up";
-  for (const auto& client : clients_) client->Stop();  // They call only when told.
-  ProveEveryShard();
-  for (const std::string& lie : lies) {
-    SimulatedClient& client = *clients_.front();
-    client.Call(Operation::Kind::kPut, client.RegisterKey(0, 0));
-    hostile_->SayToAll(lie, tamed);
-    events_.RunUntil(events_.now() + kBetweenLies);
-  }
-  events_.RunUntil(events_.now() + kAfterLies);
-  ProveEveryShard();
-  AwaitEqualReplicas();
-  return End(began, events_.step());
-}
-
 Outcome World::End(MonotonicTime began, std::uint64_t counted_until) {
   Judge(counted_until);
   outcome_.trace_hash = events_.trace.hash();
   outcome_.states_compared = watch_.states_compared();
-  outcome_.requests_taken = operator_ == nullptr ? 0 : operator_->taken();
+  if (operator_ != nullptr) outcome_.requests_taken = operator_->taken();
   outcome_.moves = watch_.moves().finished();
   outcome_.repairs = watch_.moves().repairs();
   outcome_.lies = hostile_ == nullptr ? 0 : hostile_->said();

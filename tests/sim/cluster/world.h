@@ -68,6 +68,13 @@ struct Outcome {
   Duration simulated{0};
 };
 
+/// Who says the messages of World::Hear.
+enum class Speaker : std::uint8_t {
+  kTamedPeers,  ///< A stranger, and the faulty member as far as it can do no harm (lies.h).
+  kPeers,       ///< Both say them as they are.
+  kClient,      ///< They are requests of somebody who may do everything.
+};
+
 /// The command that repeats the run.
 std::string RepeatCommand(const WorldOptions& options);
 
@@ -77,9 +84,9 @@ class World {
   ~World();
   /// Once, and only one of the two.
   Outcome Run();
-  /// A short run without faults, of a hostile world: the cluster serves, hears these lies, each a
-  /// PeerMessage or not, and must serve again. `tamed`: as HostilePeers::SayToAll has it.
-  Outcome Hear(const std::vector<std::string>& lies, bool tamed);
+  /// A short run without faults, of a hostile world: the cluster serves, every node hears these
+  /// messages, which may be any bytes, and the cluster must serve again.
+  Outcome Hear(const std::vector<std::string>& messages, Speaker speaker);
   /// Of a hostile world: some messages of each kind that its nodes have sent.
   [[nodiscard]] std::vector<std::string> Overheard() const { return hostile_->Overheard(); }
 
@@ -88,6 +95,7 @@ class World {
   void MakeNodes(std::vector<std::uint32_t>* ends);
   void MakeClients(std::vector<std::uint32_t>* ends);
   void Look();
+  void AskAll(const std::string& bytes);
   /// Judges the history, and sums the run up.
   Outcome End(MonotonicTime began, std::uint64_t counted_until);
   void SafetyPhase();
@@ -125,6 +133,8 @@ class World {
   Events events_;
   Random random_;
   Outcome outcome_;
+  /// Of AskAll.
+  std::size_t unanswered_ = 0;
   Watch watch_;
   Network network_;
   std::vector<std::unique_ptr<SimulatedNode>> nodes_;
