@@ -1,7 +1,5 @@
 // Frames of any sizes arrive in any pieces at a reader with little memory. Each comes out as it was
 // sent, or is passed over as a whole; what was shared stays as it was; and all memory comes back.
-#include <fuzzer/FuzzedDataProvider.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -15,32 +13,16 @@
 #include "net/frame_reader.h"
 #include "ringfort/limits.h"
 #include "tests/fuzz/goal.h"
+#include "tests/fuzz/sizes.h"
 
 namespace ringfort::fuzz {
 namespace {
 
+constexpr std::size_t kFramesMax = 12;
+
 Goal passes_over("a frame is passed over");
 Goal shares("a payload is shared without a copy");
 Goal takes_rest("another reader goes on inside a frame");
-
-/// Beyond what a budget gives for free, and beyond its first block.
-constexpr int kSizeBitsMax = 17;
-constexpr std::size_t kFramesMax = 12;
-
-/// Of each order of magnitude.
-std::size_t AnySize(FuzzedDataProvider& input) {
-  const int bits = input.ConsumeIntegralInRange(0, kSizeBitsMax);
-  return input.ConsumeIntegralInRange<std::size_t>(0, 1U << bits);
-}
-
-std::string_view Payload(std::size_t id, std::size_t size) {
-  static const std::string pattern = [] {
-    std::string bytes((1U << kSizeBitsMax) + kFramesMax, '\0');
-    for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<char>(i % 251);
-    return bytes;
-  }();
-  return std::string_view(pattern).substr(id, size);
-}
 
 /// Reads as net::Connection does. A frame's id is its place in `payloads`.
 class Receiver {
