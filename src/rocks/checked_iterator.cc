@@ -1,8 +1,10 @@
 #include "rocks/checked_iterator.h"
 
 #include <string>
+#include <utility>
 
 #include "base/check.h"
+#include "rocks/level0_guard.h"
 
 namespace ringfort::rocks {
 
@@ -14,8 +16,22 @@ CheckedIterator::CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* f
   // On kBlockCacheTier a table that is not open leaves no trace. So Watch keeps RocksDB from the
   // disk.
   watched.read_tier = rocksdb::kReadAllTier;
-  Watch([&] { iterator_.reset(db->NewIterator(watched, family)); });
+  HoldLevel0(watched);
+  if (!failed_) Open(watched);
   if (!options.fill_cache) OpenWitness();
+}
+
+void CheckedIterator::HoldLevel0(rocksdb::ReadOptions options) {
+  options.ignore_range_deletions = true;
+  options.table_filter = [](const rocksdb::TableProperties&) { return false; };  // Reads no block.
+  Watch([&] { iterator_.reset(db_->NewIterator(options, family_)); });
+}
+
+void CheckedIterator::Open(rocksdb::ReadOptions options) {
+  const std::unique_ptr<rocksdb::Iterator> holder = std::move(iterator_);
+  const Level0Guard guard;  // For tables that have come since.
+  options.table_filter = &Level0Guard::OnTable;
+  Watch([&] { iterator_.reset(db_->NewIterator(options, family_)); });
 }
 
 std::string CheckedIterator::paused_at() const {

@@ -64,6 +64,11 @@ class CheckedIterator {
     }
     failed_ = failed_ || watch.saw_failure();
   }
+  /// Opens the tables of level 0 where they may fail (rocks/level0_guard.h): by an iterator that
+  /// knows nothing of deleted ranges. It keeps them open. If one fails, it only tells the error.
+  void HoldLevel0(rocksdb::ReadOptions options);
+  /// Replaces that iterator.
+  void Open(rocksdb::ReadOptions options);
   void OpenWitness();
 
   rocksdb::DB* const db_;

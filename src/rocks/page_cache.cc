@@ -14,6 +14,7 @@
 #include <rocksdb/compression_type.h>
 
 #include "base/disk_wait.h"
+#include "rocks/level0_guard.h"
 #include "rocks/read_breaker.h"
 
 namespace ringfort::rocks {
@@ -138,6 +139,7 @@ class PageCacheOnly::FileSystem final : public rocksdb::FileSystemWrapper {
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* /*context*/) override {
     file->reset();
+    if (Level0Guard::MustOpen()) ScopeOfThread() = nullptr;  // Rather wait for the disk.
     if (ScopeOfThread() != nullptr) return ScopeOfThread()->Miss();
     ReadBreaker* const breaker = ReadBreaker::Current();
     if (breaker != nullptr && !breaker->MayOpen()) return rocksdb::IOStatus::Busy();

@@ -15,6 +15,7 @@ namespace ringfort::rocks {
 
 /// As long as it lives, RocksDB on this thread opens no table, and neither starts a read of the
 /// disk nor waits for one. Such a read fails, and so does each after it. One at a time on a thread.
+/// It ends early at a table that has to open (rocks/level0_guard.h).
 class PageCacheOnly {
  public:
   /// The machine's files. Only a database on this file system, or on a wrapper of it, is held back.

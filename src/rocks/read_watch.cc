@@ -5,6 +5,9 @@
 #include <functional>
 #include <utility>
 
+#include "base/check.h"
+#include "rocks/level0_guard.h"
+
 namespace ringfort::rocks {
 namespace {
 
@@ -73,6 +76,8 @@ class ReadWatch::Statistics final : public rocksdb::Statistics {
 
   void recordTick(std::uint32_t ticker, std::uint64_t /*count*/) override {
     if (ticker != rocksdb::NO_FILE_ERRORS || WatchOfThread() == nullptr) return;
+    RF_CHECK(!Level0Guard::MustOpen())
+        << "a table that was just written does not open (check the disk, and start the node again)";
     ++WatchOfThread()->missing_;
   }
 

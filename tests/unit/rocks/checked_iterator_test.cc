@@ -20,7 +20,6 @@ namespace {
 class FailedRead : public testing::Test {
  protected:
   using Depth = storage::ReadDepth;
-  static constexpr storage::ShardStore::Name kName{ShardId(1), storage::Generation(1)};
   static constexpr std::size_t kValueBytes = 9000;
 
   static std::string KeyOf(int i) { return storage::EncodeDataKey("k", std::to_string(2000 + i)); }
@@ -30,8 +29,12 @@ class FailedRead : public testing::Test {
 
   void SetUp() override {
     store_ = RocksStore::Open(scratch_.options()).value();
-    ASSERT_TRUE(store_->Create({kName}).ok());
-    data_ = store_->Open(kName).value();
+    Create({ShardId(1), storage::Generation(1)});
+  }
+  void Create(storage::ShardStore::Name name) {
+    name_ = name;
+    ASSERT_TRUE(store_->Create({name_}).ok());
+    data_ = store_->Open(name_).value();
   }
   /// Without a new mark, which would make all tables overlap.
   void Apply(const std::vector<storage::Mutation>& mutations) {
@@ -66,6 +69,15 @@ class FailedRead : public testing::Test {
     EXPECT_EQ(Count(40, 70, Depth::kDisk).value(), 30U);
     return second;
   }
+  /// RocksDB then opens few tables before they are read.
+  void Restart() {
+    data_.reset();
+    store_.reset();
+    Options options = scratch_.options();
+    options.open_files_max = 20;
+    store_ = RocksStore::Open(options).value();
+    data_ = store_->Open(name_).value();
+  }
   Result<std::size_t> Count(int begin, int end, Depth depth, bool reverse = false) {
     const auto page =
         data_->Range({.begin = KeyOf(begin), .end = KeyOf(end), .reverse = reverse}, depth);
@@ -78,6 +90,7 @@ class FailedRead : public testing::Test {
 
   const ScratchDir scratch_;
   std::unique_ptr<RocksStore> store_;
+  storage::ShardStore::Name name_;
   std::shared_ptr<storage::ShardData> data_;
 };
 
@@ -117,17 +130,32 @@ TEST_F(FailedRead, OfTheFirstBlockOfATableIsCorruption) {
 
 TEST_F(FailedRead, OfATableThatDoesNotOpenIsToldWithItsCause) {
   const std::string second = WriteNeighbours();
-  data_.reset();
-  store_.reset();
-  Options options = scratch_.options();
-  options.open_files_max = 20;  // Then RocksDB opens few of them before they are read.
-  store_ = RocksStore::Open(options).value();
-  data_ = store_->Open(kName).value();
+  Restart();
   std::filesystem::remove(second);
   const Result<std::size_t> count = Count(0, 40, Depth::kDisk);
   EXPECT_EQ(count.status().code(), Code::kIoError);
   EXPECT_NE(count.status().message().find("No such file"), std::string::npos);
   EXPECT_EQ(Count(0, 40, Depth::kMemory).status().code(), Code::kUnavailable);
+}
+
+// The run: a node restarts, a range is deleted and flushed, and a client scans. RocksDB freed the
+// deleted ranges of the new table twice.
+TEST_F(FailedRead, OfATableBehindOneThatDeletesARangeDoesNoHarm) {
+  const auto delete_range = [this](int begin, int end) {
+    Apply({DeletionOf(begin, end)});
+    ASSERT_TRUE(data_->Flush().ok());
+  };
+  Create({ShardId(3), storage::Generation(1)});  // It keeps six tables on level 0.
+  WriteTable(0, 500);
+  for (int first = 0; first < 400; first += 100) delete_range(first, first + 90);
+  Restart();
+  delete_range(400, 490);
+  EXPECT_EQ(Count(0, 500, Depth::kMemory).status().code(), Code::kUnavailable);
+  std::filesystem::rename(scratch_.data(), scratch_.data() + ".away");
+  EXPECT_EQ(Count(0, 500, Depth::kDisk).status().code(), Code::kIoError);
+  EXPECT_EQ(WalkCursor().code(), Code::kIoError);
+  std::filesystem::rename(scratch_.data() + ".away", scratch_.data());
+  EXPECT_EQ(Count(0, 500, Depth::kDisk).value(), 50U);
 }
 
 using Memtable = FailedRead;
