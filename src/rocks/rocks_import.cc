@@ -1,6 +1,7 @@
 // The files of a snapshot on their way into RocksDB.
 #include "rocks/rocks_import.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "features/features.h"
@@ -13,6 +14,33 @@ namespace {
 
 Status Damaged(const std::string& what) {
   return {Code::kCorruption, "a snapshot that was received " + what + " (it must be sent anew)"};
+}
+
+/// RocksDB has 56 bits for a sequence number. An import raises that of the whole store.
+constexpr rocksdb::SequenceNumber kSequenceMax = rocksdb::SequenceNumber{1} << 55;
+
+/// RocksDB takes levels and sequence numbers on trust, or finds out too late to go on.
+bool AreInPlace(const std::vector<rocksdb::LiveFileMetaData>& tables, int levels) {
+  struct Sequences {
+    rocksdb::SequenceNumber largest;
+    rocksdb::SequenceNumber smallest;
+    auto operator<=>(const Sequences&) const = default;
+  };
+  std::vector<Sequences> level0;
+  for (const rocksdb::LiveFileMetaData& table : tables) {
+    if (table.level < 0 || table.level >= levels || table.smallest_seqno > table.largest_seqno ||
+        table.largest_seqno > kSequenceMax) {
+      return false;
+    }
+    if (table.level == 0) level0.push_back({table.largest_seqno, table.smallest_seqno});
+  }
+  std::ranges::sort(level0);
+  // No more than RocksDB 7 asks of its own tables, so that no true snapshot is refused.
+  const auto clash = [](Sequences older, Sequences newer) {
+    if (older.smallest != older.largest) return older.smallest >= newer.smallest;
+    return older.largest != 0 && older.largest == newer.largest;
+  };
+  return std::ranges::adjacent_find(level0, clash) == level0.end();
 }
 
 }  // namespace
@@ -123,6 +151,9 @@ Result<rocksdb::ExportImportFilesMetaData> RocksImport::ReadManifest() const {
     table.smallestkey = from.smallest_key();
     table.largestkey = from.largest_key();
     tables.files.push_back(std::move(table));
+  }
+  if (!AreInPlace(tables.files, plan_.levels)) {
+    return Damaged("lists its tables as no store has them");
   }
   return tables;
 }

@@ -24,6 +24,8 @@ class RocksImport : public storage::Import {
   struct Plan {
     storage::Applied applied;
     std::vector<storage::SnapshotFile> files;
+    /// How many the column family will have.
+    int levels;
     /// For the files that are written.
     rocksdb::EnvOptions file_options;
     IoBudget budget;

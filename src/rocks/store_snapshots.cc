@@ -46,6 +46,7 @@ Result<std::unique_ptr<storage::Import>> RocksStore::BeginImport(
   }
   RocksImport::Plan plan{.applied = applied,
                          .files = std::move(files),
+                         .levels = budgets_.column_family.num_levels,
                          .file_options = rocksdb::EnvOptions(budgets_.db),
                          .budget = io_budget(),
                          .room = &import_room_,

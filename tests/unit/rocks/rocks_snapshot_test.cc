@@ -11,9 +11,12 @@
 
 #include <rocksdb/file_system.h>
 
+#include "base/hash.h"
+#include "ringfort/disk.pb.h"
 #include "rocks/durable_links.h"
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
+#include "tests/unit/rocks/carry.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -70,16 +73,6 @@ class RocksSnapshots : public testing::Test {
                            .value = std::string(40, 'v') + std::to_string(i)});
     }
     ASSERT_TRUE(data_->Apply(mutations, {LogIndex(9), Term(2)}, true).ok());
-  }
-
-  static Status Carry(const Snapshot& from, Import* to) {
-    while (to->position().file < from.files().size()) {
-      const Import::Position at = to->position();
-      const Result<std::string> bytes = from.Read(at.file, at.offset, 64 << 10);
-      if (!bytes.ok()) return bytes.status();
-      if (Status written = to->Write(at, *bytes); !written.ok()) return written;
-    }
-    return {};
   }
 
   ScratchDir here_dir_;
@@ -227,6 +220,48 @@ TEST_F(RocksSnapshots, DamageOnTheReceiversDiskIsFoundBeforeItCounts) {
     EXPECT_EQ(import->Finish().code(), Code::kCorruption);
     EXPECT_TRUE(there_->List().empty());
   }
+}
+
+// Decision 0021. RocksDB takes levels and sequence numbers on trust.
+TEST_F(RocksSnapshots, AListOfTablesThatNoStoreMakesIsRefused) {
+  ASSERT_TRUE(data_->Flush().ok());
+  ASSERT_TRUE(data_->Apply({{.key = "a", .value = "b"}}, {LogIndex(10), Term(2)}, true).ok());
+  const std::shared_ptr<Snapshot> snapshot = here_->Export(kOld).value();
+  struct Place {
+    std::uint32_t level;
+    std::uint64_t smallest;
+    std::uint64_t largest;
+  };
+  const auto import_with = [&](const std::vector<Place>& places) {
+    std::vector<storage::SnapshotFile> files = snapshot->files();
+    proto::SnapshotManifest manifest;
+    manifest.set_format(kManifestFormat);
+    for (const Place& place : places) {
+      proto::SnapshotManifest::Table& table = *manifest.add_tables();
+      table.set_level(place.level);
+      table.set_smallest_sequence(place.smallest);
+      table.set_largest_sequence(place.largest);
+    }
+    const std::string bytes = manifest.SerializeAsString();
+    files.back() = {bytes.size(), Hash64(bytes, 0)};
+    const auto import = there_->BeginImport(kNew, snapshot->applied(), files).value();
+    for (std::size_t file = 0; file < files.size(); ++file) {
+      const bool is_table = file + 1 < files.size();
+      EXPECT_TRUE(
+          import->Write({file, 0}, is_table ? *snapshot->Read(file, 0, SIZE_MAX) : bytes).ok());
+    }
+    return import->Finish().code();
+  };
+  const Place newer{0, 6000, 7000};
+  const Place wrong[] = {{0, 6500, 6600}, {0, 6000, 7000},    {0, 5999, 1},      {7, 1, 5999},
+                         {~0U, 1, 5999},  {6, 1, UINT64_MAX}, {6, 1, 1ULL << 56}};
+  for (const Place& older : wrong) {
+    SCOPED_TRACE(&older - wrong);
+    EXPECT_EQ(import_with({newer, older}), Code::kCorruption);
+  }
+  EXPECT_EQ(import_with({{0, 7, 7}, {0, 7, 7}}), Code::kCorruption);
+  EXPECT_EQ(import_with({newer, {0, 1, 5999}}), Code::kOk);
+  EXPECT_TRUE(there_->health().ok());
 }
 
 /// Notes the order of what it is asked.

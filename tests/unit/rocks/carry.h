@@ -1,0 +1,21 @@
+// Takes a snapshot from one store to another.
+#pragma once
+
+#include <string>
+
+#include "storage/shard_store.h"
+
+namespace ringfort::rocks {
+
+/// All of its bytes that `to` lacks. Does not finish the import.
+inline Status Carry(const storage::Snapshot& from, storage::Import* to) {
+  while (to->position().file < from.files().size()) {
+    const storage::Import::Position at = to->position();
+    const Result<std::string> bytes = from.Read(at.file, at.offset, 64 << 10);
+    if (!bytes.ok()) return bytes.status();
+    if (Status written = to->Write(at, *bytes); !written.ok()) return written;
+  }
+  return {};
+}
+
+}  // namespace ringfort::rocks
