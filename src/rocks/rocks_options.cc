@@ -65,7 +65,8 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   return db;
 }
 
-rocksdb::ColumnFamilyOptions ReplicaOptions(std::shared_ptr<rocksdb::Cache> cache) {
+rocksdb::ColumnFamilyOptions ReplicaOptions(const Options& options,
+                                            std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = ReadWatch::MakeBlockCache(std::move(cache));
   // Indexes and filters count against the budget, and leave the cache after the data.
@@ -89,6 +90,8 @@ rocksdb::ColumnFamilyOptions ReplicaOptions(std::shared_ptr<rocksdb::Cache> cach
   // A stall of one column family stalls all: leave room before it comes to that.
   family.max_write_buffer_number = 4;
   family.level_compaction_dynamic_level_bytes = true;
+  family.target_file_size_base = options.table_bytes;
+  family.max_bytes_for_level_base = options.base_level_bytes;
   // Level 0 is short-lived; it is flushed faster without.
   family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
   return family;
@@ -120,7 +123,7 @@ Budgets::Budgets(const Options& options)
           std::make_shared<DurableLinks>(writes, options.dir)))),
       trash(writes),
       db(NodeOptions(options, write_buffers)),
-      column_family(ReplicaOptions(cache)) {
+      column_family(ReplicaOptions(options, cache)) {
   db.env = env.get();
   db.sst_file_manager = trash.manager();
   column_family.compaction_filter_factory = filters;

@@ -16,6 +16,7 @@
 
 #include "base/ids.h"
 #include "rocks/bad_sectors.h"
+#include "rocks/base_level.h"
 #include "rocks/expiry_filters.h"
 #include "rocks/flush_policy.h"
 #include "rocks/page_cache.h"
@@ -42,6 +43,10 @@ struct Options {
   /// Data files held open at a time; the rest are opened again when needed. (A node's follows from
   /// what its process may open: server/descriptors.h.)
   int open_files_max = 512;
+  /// Of a table that a compaction writes, and the first limit of a base level. Tests make them
+  /// small, so that few data have many tables on many levels.
+  std::uint64_t table_bytes = std::uint64_t{64} << 20;
+  std::uint64_t base_level_bytes = kBaseLevelBytesMax;
   /// Flushes, compactions and imports together write no faster; 0 is no limit. The pass over its
   /// files that an export or import takes to check them counts too.
   std::uint64_t background_bytes_per_second = 0;

@@ -164,7 +164,7 @@ class ShardData {
   virtual void Detach(MemoryState* state) = 0;
 
   /// The applied mark, in memory and as it would be found after a crash now. The second may read
-  /// disk.
+  /// disk, and may show a flush a moment after its end.
   [[nodiscard]] virtual Applied applied() const = 0;
   [[nodiscard]] virtual Result<Applied> flushed_applied() const = 0;
 
