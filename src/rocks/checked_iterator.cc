@@ -23,7 +23,8 @@ CheckedIterator::CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* f
 
 void CheckedIterator::HoldLevel0(rocksdb::ReadOptions options) {
   options.ignore_range_deletions = true;
-  options.table_filter = [](const rocksdb::TableProperties&) { return false; };  // Reads no block.
+  // It reads no block. But if it stays, a seek must not open table after table to find one.
+  options.table_filter = [this](const rocksdb::TableProperties&) { return failed_; };
   Watch([&] { iterator_.reset(db_->NewIterator(options, family_)); });
 }
 
@@ -57,7 +58,8 @@ rocksdb::Status CheckedIterator::Check() {
   if (failed_ && options_.read_tier == rocksdb::kBlockCacheTier) {
     return rocksdb::Status::Incomplete("a block is not in the cache");
   }
-  if (!failed_ || !iterator_->status().ok()) return iterator_->status();
+  const rocksdb::Status own = iterator_->status();
+  if (!failed_ || !(own.ok() || own.IsIncomplete())) return own;  // A pause is no cause.
   if (witness_ == nullptr) OpenWitness();
   witness_->SeekToFirst();
   while (witness_->Valid()) witness_->Next();

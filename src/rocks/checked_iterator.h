@@ -23,6 +23,8 @@ class CheckedIterator {
   /// read `page_cache_bytes` in all.
   CheckedIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
                   const rocksdb::ReadOptions& options, std::size_t page_cache_bytes = 0);
+  CheckedIterator(const CheckedIterator&) = delete;
+  CheckedIterator& operator=(const CheckedIterator&) = delete;
 
   void SeekToFirst() {
     Watch([this] { iterator_->SeekToFirst(); });

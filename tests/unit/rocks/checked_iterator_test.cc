@@ -128,6 +128,19 @@ TEST_F(FailedRead, OfTheFirstBlockOfATableIsCorruption) {
   EXPECT_EQ(Count(0, 40, Depth::kDisk).status().code(), Code::kCorruption);
 }
 
+// The same step forgets the error, and pauses.
+TEST_F(FailedRead, BeforeALongRunIsCorruptionToo) {
+  FlipByte(WriteNeighbours(), 10);
+  std::vector<storage::Mutation> run;
+  for (int i = 0; i < 15'000; ++i) {
+    run.push_back({storage::Mutation::Kind::kDelete, KeyOf(9) + std::to_string(i), ""});
+  }
+  Apply(run);
+  const storage::RangeQuery query{
+      .begin = KeyOf(0), .end = KeyOf(40), .is_over = [] { return false; }};
+  EXPECT_EQ(data_->Range(query, Depth::kDisk).status().code(), Code::kCorruption);
+}
+
 TEST_F(FailedRead, OfATableThatDoesNotOpenIsToldWithItsCause) {
   const std::string second = WriteNeighbours();
   Restart();
