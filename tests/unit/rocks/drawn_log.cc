@@ -55,7 +55,7 @@ DrawnLog::DrawnLog(Random random) {
     key = storage::EncodeDataKey(std::string(random.Below(3), 's'), sort_key);
   }
   std::ranges::sort(keys_);
-  keys_.erase(std::ranges::unique(keys_).begin(), keys_.end());
+  keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
   changes_.resize(keys_.size());
   const Mix mix{.batch_max = OneOf(random, {2, 8, 60}),
                 .value_bytes_max = OneOf(random, {8, 200, 1000}),
