@@ -35,7 +35,7 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   rocksdb::DBOptions db;
   db.write_buffer_manager = std::move(write_buffers);
   // One flush, one compaction: a node's loops come first. With more, RocksDB 7 may stop writes for
-  // good (its pull request 11764).
+  // good (its pull request 11764). DroppedFamilies counts on it, too.
   db.max_background_jobs = 2;
   db.max_open_files = options.open_files_max;
   // Files are deleted in the background: the end of a loop's read must not unlink one.
@@ -113,7 +113,8 @@ Budgets::Budgets(const Options& options)
     : write_buffers(std::make_shared<rocksdb::WriteBufferManager>(kMemtablesBytesNever)),
       flushes(std::make_unique<FlushPolicy>(write_buffers, options.write_buffer_bytes)),
       reads(std::make_shared<BadSectors>(options.file_system)),
-      writes(std::make_shared<PatientWrites>(std::make_shared<NoOptionsFiles>(reads), options.dir,
+      names(std::make_shared<ListedDirectory>(reads, options.dir)),
+      writes(std::make_shared<PatientWrites>(std::make_shared<NoOptionsFiles>(names), options.dir,
                                              options.write_failures)),
       cache(rocksdb::NewLRUCache(options.block_cache_bytes,
                                  CacheShardBits(options.block_cache_bytes),

@@ -19,6 +19,7 @@
 #include "rocks/base_level.h"
 #include "rocks/expiry_filters.h"
 #include "rocks/flush_policy.h"
+#include "rocks/listed_directory.h"
 #include "rocks/page_cache.h"
 #include "rocks/patient_writes.h"
 #include "rocks/trash.h"
@@ -82,6 +83,7 @@ struct Budgets {
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers;
   std::unique_ptr<FlushPolicy> flushes;
   std::shared_ptr<BadSectors> reads;
+  std::shared_ptr<ListedDirectory> names;
   std::shared_ptr<PatientWrites> writes;
   /// Of blocks and rows.
   std::shared_ptr<rocksdb::Cache> cache;

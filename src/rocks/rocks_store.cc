@@ -207,18 +207,20 @@ Status RocksStore::Drop(Name name) {
   RF_CHECK(found->second.open.expired()) << FamilyName(name) << " is still open";
   found->second.reclaimer.reset();
   found->second.shard.reset();  // Nothing is flushed any more.
-  Unregister(name, found->second.handle);
-  const rocksdb::Status dropped =
-      ChangeFamilies([&] { return db_->DropColumnFamily(found->second.handle); });
+  rocksdb::ColumnFamilyHandle* const handle = found->second.handle;
+  Unregister(name, handle);
+  const rocksdb::Status dropped = ChangeFamilies([&] { return db_->DropColumnFamily(handle); });
   if (!dropped.ok()) {
     const Status error = FinalStatus(dropped, "drop " + FamilyName(name));
     errors_->Record(error);
     return error;
   }
-  db_->DestroyColumnFamilyHandle(found->second.handle).PermitUncheckedError();
   families_.erase(found);
   flush_sizes_->Forget(name);
   marks_->Remove(FamilyName(name));
+  lock.unlock();
+  dropped_->Add(handle);
+  FinishDrops();
   return {};
 }
 

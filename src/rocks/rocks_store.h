@@ -23,6 +23,7 @@
 #include "rocks/background_errors.h"
 #include "rocks/base_level.h"
 #include "rocks/damage_marks.h"
+#include "rocks/dropped_families.h"
 #include "rocks/import_room.h"
 #include "rocks/reclaimer.h"
 #include "rocks/rocks_options.h"
@@ -59,6 +60,7 @@ class RocksStore : public storage::ShardStore {
   Status Create(const std::vector<Name>& names) override;
   /// Whoever opens the same name while it is open gets the same object.
   Result<std::shared_ptr<storage::ShardData>> Open(Name name) override;
+  /// The files of a map that is being flushed or compacted stay until FinishDrops.
   Status Drop(Name name) override;
   Status MarkDamaged(Name name, const Status& damage) override;
   Result<std::shared_ptr<storage::Snapshot>> Export(Name name) override;
@@ -75,6 +77,10 @@ class RocksStore : public storage::ShardStore {
   [[nodiscard]] Duration FlushEarly() {
     return replay_->IsUnderWay() ? Duration(0) : budgets_.flushes->FlushEarly();
   }
+
+  /// Removes the files of dropped maps whose flush or compaction has ended since (decision 0086).
+  /// To be called every few seconds. Not on a loop.
+  void FinishDrops() { dropped_->Release(db_.get()); }
 
   /// Looks whether the disk has room for tables that are removed slowly (rocks/trash.h). To be
   /// called every few seconds.
@@ -162,6 +168,7 @@ class RocksStore : public storage::ShardStore {
   const Options options_;
   bool flushed_before_close_ = false;
   const std::shared_ptr<BackgroundErrors> errors_;
+  const std::shared_ptr<DroppedFamilies> dropped_ = std::make_shared<DroppedFamilies>();
   const std::shared_ptr<WorkMeter> work_ = std::make_shared<WorkMeter>();
   const std::shared_ptr<FlushSizes> flush_sizes_ = std::make_shared<FlushSizes>();
   const std::shared_ptr<ReplayWatch> replay_ =

@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
 
 #include <unistd.h>
@@ -103,6 +104,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(Options options) {
     store->page_cache_reads_ = PageCacheOnly::Probe(store->options_.dir + "/CURRENT");
   }
   store->budgets_.reads->BeginToJudge();
+  store->budgets_.names->BeginToRemember();
   store->budgets_.writes->BeginToWait();
   return store;
 }
@@ -196,6 +198,7 @@ Status RocksStore::OpenFiles(bool exists) {
   db_options.listeners.push_back(work_);
   db_options.listeners.push_back(flush_sizes_);
   db_options.listeners.push_back(replay_);
+  db_options.listeners.push_back(dropped_);
   if (options_.before_flush) {
     db_options.listeners.push_back(std::make_shared<FlushListener>(options_.before_flush));
   }
@@ -267,6 +270,8 @@ RocksStore::~RocksStore() {
     Unregister(name, family.handle);
     db_->DestroyColumnFamilyHandle(family.handle).PermitUncheckedError();  // Frees memory only.
   }
+  rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/true);
+  FinishDrops();
   db_->DestroyColumnFamilyHandle(default_family_).PermitUncheckedError();
   db_->Close().PermitUncheckedError();  // What was to last was flushed and synced before.
 }

@@ -1,5 +1,6 @@
 // What the data need though no write asks for it: early flushes (decision 0056), levels that fit
-// (0062), a pace for removals (0063), and the space of deleted and expired entries back (0046).
+// (0062), a pace for removals (0063), and the return of space: of deleted and expired entries
+// (0046), and of dropped replicas (0086).
 #pragma once
 
 #include <algorithm>
@@ -32,6 +33,7 @@ class StoreChores {
   void Look() {
     const storage::DiskRoom room = room_;
     store_->PaceRemovals();
+    store_->FinishDrops();
     if (room == storage::DiskRoom::kEnough) {
       if (loop_->Now() >= flush_from_) flush_from_ = loop_->Now() + store_->FlushEarly();
       store_->FitBaseLevels();

@@ -1,6 +1,7 @@
 // A store on a disk that is slow to sync, fails reads, or has no room for another file.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
@@ -23,6 +24,7 @@
 #include "rocks/rocks_store.h"
 #include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
+#include "tests/unit/rocks/stalling_disk.h"
 
 namespace ringfort::rocks {
 namespace {
@@ -33,11 +35,16 @@ std::uint64_t NumberOf(const std::filesystem::path& table) {
 
 class TroubledDisk final : public rocksdb::FileSystemWrapper {
  public:
-  TroubledDisk() : FileSystemWrapper(Options().file_system) {}
+  /// The disk below does not sync: no test here depends on how long that takes.
+  TroubledDisk() : FileSystemWrapper(std::make_shared<StallingDisk>(Options().file_system)) {}
 
   /// Syncs of the manifest do not end meanwhile. (A mutex would be in a cycle with RocksDB's.)
   std::atomic<bool> manifest_stalls{false};
   std::atomic<int> manifest_syncs{0};
+  /// Nor do looks at a directory, nor removals of tables with a higher number than this.
+  std::atomic<bool> names_stall{false};
+  std::atomic<std::uint64_t> last_removable{0};
+  std::atomic<int> stalled_on_names{0};
   /// Each new table counts it down. The one that finds 1 cannot be made.
   std::atomic<int> tables_until_failure{0};
   /// No table can be made.
@@ -72,6 +79,22 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
     if (failing_renames-- > 0) return rocksdb::IOStatus::NoSpace("no room for a name");
     return target()->RenameFile(from, to, options, context);
   }
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* context) override {
+    if (NumberOf(path) > last_removable) AwaitNames();
+    return target()->DeleteFile(path, options, context);
+  }
+  rocksdb::IOStatus CreateDirIfMissing(const std::string& dir, const rocksdb::IOOptions& options,
+                                       rocksdb::IODebugContext* context) override {
+    AwaitNames();
+    return target()->CreateDirIfMissing(dir, options, context);
+  }
+  rocksdb::IOStatus GetChildren(const std::string& dir, const rocksdb::IOOptions& options,
+                                std::vector<std::string>* names,
+                                rocksdb::IODebugContext* context) override {
+    AwaitNames();
+    return target()->GetChildren(dir, options, names, context);
+  }
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
                                         const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
@@ -82,6 +105,11 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
   }
 
  private:
+  void AwaitNames() {
+    if (names_stall) ++stalled_on_names;
+    while (names_stall) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+
   class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
    public:
     Table(std::unique_ptr<rocksdb::FSRandomAccessFile> file, const std::string& path,
@@ -133,12 +161,26 @@ class DiskTrouble : public testing::Test {
     Options options = scratch_.options();
     options.file_system = disk_;
     options.write_failures = std::move(hooks);
+    options.replay_within = replay_within_;
     store_ = RocksStore::Open(options).value();
     ASSERT_TRUE(!creates || store_->Create({kServed, kOther}).ok());
     served_ = store_->Open(kServed).value();
   }
   /// Too large to wait outside of RocksDB.
   static storage::Mutation Large() { return {.key = "large", .value = std::string(3000, 'v')}; }
+
+  /// Of the served replica, which is closed then.
+  void BeginLastFlush() {
+    std::static_pointer_cast<RocksShard>(std::exchange(served_, {}))->FlushUntil({}).IgnoreError();
+  }
+  /// One table is the store's own.
+  bool ComesDownTo(std::size_t tables) {
+    const auto is_there = [&] {
+      store_->FinishDrops();
+      return scratch_.data_files().size() == tables;
+    };
+    return Await(is_there, kPatience);
+  }
 
   /// While `change` waits for the disk, what a loop does with another replica ends. So does a
   /// look at the figures, which would take a thread from the reads each time.
@@ -178,6 +220,7 @@ class DiskTrouble : public testing::Test {
 
   static constexpr std::chrono::seconds kPatience{10};
   const ScratchDir scratch_;
+  std::chrono::milliseconds replay_within_{0};
   const std::shared_ptr<TroubledDisk> disk_ = std::make_shared<TroubledDisk>();
   std::unique_ptr<RocksStore> store_;
   std::shared_ptr<storage::ShardData> served_;
@@ -196,6 +239,80 @@ TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMade) {
 TEST_F(DiskTrouble, NoLoopWaitsForAReplicaThatIsMarkedAsDamaged) {
   Open();
   ExpectNoLoopWaitsFor([this] { return store_->MarkDamaged(kOther, {Code::kCorruption, "bad"}); });
+}
+
+// RocksDB would do so with its mutex held (decision 0086).
+TEST_F(DiskTrouble, NeitherAnExportNorANewReplicaLooksAtTheDirectory) {
+  Open();
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  disk_->names_stall = true;
+  auto both = std::async(std::launch::async, [this] {
+    return store_->Export(kServed).ok() && store_->Create({kNew}).ok();
+  });
+  EXPECT_EQ(both.wait_for(kPatience), std::future_status::ready);
+  disk_->names_stall = false;
+  EXPECT_TRUE(both.get());
+}
+
+// The compaction read freed memory (decision 0086).
+TEST_F(DiskTrouble, AReplicaOutlivesTheCompactionThatEndsItsWriteStall) {
+  Open();
+  replay_within_ = std::chrono::minutes(1);  // Compactions wait until writes are slowed, for 5 s.
+  Open();
+  const auto flush = [](storage::ShardData& data, std::uint64_t times) {
+    for (std::uint64_t index = 1; index <= times; ++index) {
+      ASSERT_TRUE(data.Apply({Large()}, At(index), true).ok() && data.Flush().ok());
+    }
+  };
+  // It goes first, so that the next one takes all tables: a third would keep the replica alive.
+  flush(*store_->Open(kOther).value(), 5);
+  disk_->last_removable = NumberOf(std::ranges::max(scratch_.data_files()));
+  disk_->names_stall = true;
+  flush(*served_, 20);
+  served_.reset();
+  EXPECT_TRUE(Await([this] { return disk_->stalled_on_names > 0; }, kPatience));
+  auto dropped = std::async(std::launch::async, [this] { return store_->Drop(kServed); });
+  EXPECT_EQ(dropped.wait_for(kPatience), std::future_status::ready);
+  EXPECT_EQ(disk_->stalled_on_names, 1) << "the replica's own table is being removed";
+  disk_->names_stall = false;
+  EXPECT_TRUE(dropped.get().ok());
+  EXPECT_TRUE(ComesDownTo(/*tables=*/2));
+}
+
+// RocksDB would find it after six hours.
+TEST_F(DiskTrouble, ADropRemovesTheTableThatWasBeingWritten) {
+  Open();
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  std::promise<void> go_on;
+  std::future<void> goes_on = go_on.get_future();
+  disk_->next_read_waits_for = &goes_on;
+  BeginLastFlush();  // It ends with a read of its table.
+  EXPECT_TRUE(Await([this] { return disk_->next_read_waits_for == nullptr; }, kPatience));
+  EXPECT_TRUE(store_->Drop(kServed).ok());
+  go_on.set_value();
+  EXPECT_TRUE(ComesDownTo(/*tables=*/1));
+}
+
+TEST_F(DiskTrouble, DropsMakeRoomWhileAFlushWaitsForIt) {
+  std::atomic<bool> waits{false};
+  Open({.on_failed = [](const Status&) { std::abort(); },
+        .on_closed_while_full = [] { std::abort(); },
+        .on_waiting = [&waits](const std::string&) { waits = true; }});
+  ASSERT_TRUE(store_->Open(kOther).value()->Apply({Large()}, At(1), true).ok());
+  ASSERT_TRUE(store_->Open(kOther).value()->Flush().ok());
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  disk_->full = true;
+  BeginLastFlush();
+  EXPECT_TRUE(Await([&] { return waits.load(); }, kPatience));
+  auto both = std::async(std::launch::async, [this] {
+    return store_->Drop(kServed).ok() && store_->Drop(kOther).ok();
+  });
+  EXPECT_TRUE(ComesDownTo(/*tables=*/1));
+  disk_->full = false;
+  EXPECT_TRUE(both.get());
+  EXPECT_TRUE(store_->Create({kNew}).ok() &&
+              store_->Open(kNew).value()->Apply({Large()}, At(1), true).ok());
+  EXPECT_TRUE(store_->Open(kNew).value()->Flush().ok());  // So the first no longer waits.
 }
 
 // [log.parallel-load]
