@@ -3,4 +3,5 @@ ringfort_test(unit_replica SCHEDULE FILLS
     reader_test.cc recovery_test.cc replay_spread_test.cc replica_requests_test.cc replica_sync_test.cc sessions_test.cc shard_clock_test.cc shard_model.cc
     snapshot_orders_test.cc snapshot_rate_limiter_test.cc snapshot_receiver_test.cc snapshot_sender_test.cc snapshot_transfer_test.cc
     snapshot_world.cc state_machine_random_test.cc state_machine_test.cc verify_test.cc write_backlog_test.cc
-  LINKS ringfort_replica ringfort_sim ringfort_wire)
+    ../rocks/scratch_dir.cc
+  LINKS ringfort_replica ringfort_rocks ringfort_sim ringfort_wire)

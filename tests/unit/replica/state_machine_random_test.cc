@@ -1,7 +1,11 @@
 // The state machine against its dumb twin, and two replicas against each other, on random entries.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <map>
+#include <memory>
+#include <span>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -9,6 +13,9 @@
 #include "replica/shard_checksummer.h"
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/shard_model.h"
+#include "tests/unit/rocks/carry.h"
+#include "tests/unit/rocks/scratch_dir.h"
+#include "tests/unit/rocks/store_seeds.h"
 
 namespace ringfort::replica {
 namespace {
@@ -16,7 +23,9 @@ namespace {
 /// Entries that collide as often as possible: few keys, few sessions, many retries.
 class RandomCommands {
  public:
-  explicit RandomCommands(std::uint64_t seed) : random_(seed) {}
+  /// One write in `bulk_one_in` also has many further keys, or a large value; 0: none.
+  explicit RandomCommands(std::uint64_t seed, std::uint64_t bulk_one_in = 0)
+      : random_(seed), bulk_one_in_(bulk_one_in) {}
 
   /// Somewhere on the way the cluster's feature level is raised.
   proto::Command Next(LogIndex index) {
@@ -105,10 +114,23 @@ class RandomCommands {
         last = Ending(last, random_.Below(8), random_.OneIn(3));
       }
     }
+    if (bulk_one_in_ != 0 && random_.OneIn(bulk_one_in_)) AddBulk(&operations);
     return operations;
   }
 
+  /// The real store has other ways for these, and for a range that holds many.
+  void AddBulk(std::vector<proto::Operation>* operations) {
+    const std::string key(1, static_cast<char>('a' + random_.Below(6)));
+    const bool is_large = random_.OneIn(2);
+    for (std::uint64_t left = is_large ? 1 : random_.Below(100); left > 0; --left) {
+      operations->push_back(is_large ? Put(key, std::string(3000 + random_.Below(9000), 'v'))
+                                     : Put(key + std::to_string(random_.Below(100)), "1"));
+      if (ends_) operations->back() = Ending(operations->back(), random_.Below(40));
+    }
+  }
+
   Random random_;
+  const std::uint64_t bulk_one_in_;
   bool newer_ = false;
   /// Entries have a time to live.
   bool ends_ = false;
@@ -190,6 +212,112 @@ TEST(StateMachineAgainstItsTwin, HasTheSameOutcomesAndStateInAnyPieces) {
     EXPECT_EQ(SumOf(&one), SumOf(&other));
   }
 }
+
+/// A replica's data in RocksDB. Another thread flushes and merges them at any moment.
+class RealCopy {
+ public:
+  explicit RealCopy(std::uint64_t seed) : random_(seed) { Start(); }
+
+  /// Applies a piece of the log, or suffers something. Returns what was applied, perhaps again.
+  std::vector<AppliedEntry> Step(std::span<const raft::Entry> log) {
+    if (random_.OneIn(60)) Crash();
+    if (random_.OneIn(60)) ReplaceBySnapshot();
+    if (random_.OneIn(20)) Load();
+    log = log.subspan(applied().value());
+    log = log.first(std::min<std::size_t>(log.size(), 1 + random_.Below(30)));
+    auto done = machine_->Apply(log, /*may_wait=*/random_.OneIn(4));
+    if (done.status().code() == Code::kOverloaded) done = machine_->Apply(log, /*may_wait=*/true);
+    return std::move(done).value();
+  }
+  [[nodiscard]] LogIndex applied() const { return machine_->applied().index; }
+  [[nodiscard]] storage::ShardData& data() {
+    static_cast<void>(data_->OpenCursor());  // What the machine keeps in memory is written for it.
+    return *data_;
+  }
+
+ private:
+  void Start() {
+    rocks::Options options = dir_.options();
+    options.write_buffer_bytes = std::uint64_t{128} << 10 << random_.Below(8);
+    options.block_cache_bytes = std::uint64_t{16} << 10 << random_.Below(10);
+    options.table_bytes = std::uint64_t{4} << 10 << random_.Below(6);
+    options.base_level_bytes = options.table_bytes << random_.Below(4);
+    store_ = rocks::RocksStore::Open(options).value();
+    ASSERT_TRUE(store_->Create({name_}).ok());
+    Open();
+  }
+
+  void Open() {
+    data_ = store_->Open(name_).value();
+    Load();
+    const std::chrono::microseconds pause(1 << random_.Below(14));
+    flusher_ = std::jthread([this, pause](const std::stop_token& stop) {
+      for (; !stop.stop_requested(); std::this_thread::sleep_for(pause)) {
+        EXPECT_TRUE(data_->Flush().ok());
+        store_->Reclaim(storage::DiskRoom::kFull);
+      }
+    });
+  }
+
+  void Load() {
+    machine_.reset();
+    machine_ = StateMachine::Load(data_).value();
+  }
+
+  void Close() {
+    machine_.reset();
+    flusher_ = {};
+    data_.reset();
+  }
+
+  void Crash() {
+    Close();
+    store_.reset();
+    Start();
+  }
+
+  void ReplaceBySnapshot() {
+    const storage::ShardStore::Name old = name_;
+    name_.generation = old.generation + 1;
+    ASSERT_TRUE(rocks::Install(*store_->Export(old).value(), store_.get(), name_).ok());
+    Close();
+    ASSERT_TRUE(store_->Drop(old).ok());
+    Open();
+  }
+
+  Random random_;
+  const rocks::ScratchDir dir_;
+  storage::ShardStore::Name name_{ShardId(0), storage::Generation(1)};
+  std::unique_ptr<rocks::RocksStore> store_;
+  std::shared_ptr<storage::ShardData> data_;
+  std::unique_ptr<StateMachine> machine_;
+  std::jthread flusher_;
+};
+
+/// Its parameter is the seed.
+using StateMachineOnRocksDb = testing::TestWithParam<std::uint64_t>;
+
+// [log.last-batch] [expiry.flushed-time]: an entry that is replayed has the outcome that it had.
+TEST_P(StateMachineOnRocksDb, HasTheOutcomesOfItsTwinThroughCrashesAndSnapshots) {
+  RandomCommands commands(GetParam(), /*bulk_one_in=*/1 << GetParam() % 6);
+  ShardModel model;
+  std::vector<raft::Entry> log;
+  std::vector<Outcome> expected;
+  for (LogIndex index(1); index <= LogIndex(3000); ++index) {
+    const proto::Command command = commands.Next(index);
+    log.push_back(EntryOf(index, command));
+    expected.push_back(model.Apply(index, command));
+  }
+  RealCopy copy(GetParam());
+  while (copy.applied() < log.back().index) {
+    for (const AppliedEntry& entry : copy.Step(log)) {
+      ASSERT_EQ(entry.outcome, expected[entry.index.value() - 1]) << "at entry " << entry.index;
+    }
+  }
+  EXPECT_TRUE(model.Equals(copy.data()));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, StateMachineOnRocksDb, rocks::StoreSeeds());
 
 }  // namespace
 }  // namespace ringfort::replica

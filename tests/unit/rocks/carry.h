@@ -18,4 +18,13 @@ inline Status Carry(const storage::Snapshot& from, storage::Import* to) {
   return {};
 }
 
+/// Makes the map `name` of it.
+inline Status Install(const storage::Snapshot& from, storage::ShardStore* to,
+                      storage::ShardStore::Name name) {
+  const auto import = to->BeginImport(name, from.applied(), from.files());
+  if (!import.ok()) return import.status();
+  if (Status carried = Carry(from, import->get()); !carried.ok()) return carried;
+  return (*import)->Finish();
+}
+
 }  // namespace ringfort::rocks

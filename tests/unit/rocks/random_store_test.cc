@@ -1,5 +1,6 @@
 // The real store under all that a node does to it at once. The simulator has another store, so it
-// never meets recent writes, the cache of rows, dead runs, merges, or RocksDB's exports.
+// never meets recent writes, the cache of rows, dead runs, merges, or RocksDB's exports. Its disk
+// fails reads, stalls, fills up, and loses power.
 //
 // More seeds: RINGFORT_STORE_SEEDS=1000 unit_rocks --gtest_filter='*RandomStore*'. Threads decide
 // much of a run: repeat a seed that has failed (--gtest_repeat).
@@ -10,16 +11,21 @@
 #include <cstdlib>
 #include <deque>
 #include <functional>
+#include <future>
 #include <memory>
+#include <mutex>
 #include <thread>
 #include <vector>
 
+#include "base/check.h"
 #include "storage/encoding.h"
 #include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/carry.h"
 #include "tests/unit/rocks/drawn_log.h"
 #include "tests/unit/rocks/failing_reads.h"
 #include "tests/unit/rocks/scratch_dir.h"
+#include "tests/unit/rocks/stalling_disk.h"
+#include "tests/unit/rocks/store_seeds.h"
 
 namespace ringfort::rocks {
 namespace {
@@ -42,8 +48,10 @@ class TimeInMemory final : public storage::MemoryState {
   ShardTime written_;
 };
 
-/// One replica's data while a store is open. Each read is judged by the log. One thread applies,
-/// any may read.
+/// A loop does not wait. What it could not do may go to the pool.
+enum class Caller : std::uint8_t { kLoop, kLoopThenPool, kPool };
+
+/// One replica's data while a store is open. Each read is judged by the log. Thread-safe.
 class JudgedData {
  public:
   JudgedData(const DrawnLog* log, RocksStore* store, storage::ShardStore::Name name)
@@ -55,12 +63,15 @@ class JudgedData {
   [[nodiscard]] storage::ShardData& data() const { return *data_; }
   [[nodiscard]] std::uint64_t applied() const { return data_->applied().index.value(); }
 
-  void ApplyNext(bool on_loop) {
+  /// Unless another thread does.
+  void ApplyNext(Caller caller) {
+    const std::unique_lock turn(applying_, std::try_to_lock);
     const std::uint64_t index = applied() + 1;
-    if (index > DrawnLog::kLastIndex) return;
+    if (!turn || index > DrawnLog::kLastIndex) return;
     time_.Stage(index);
-    Status status = data_->Apply(log_->at(index), At(index), /*may_wait=*/!on_loop);
-    if (on_loop && status.code() == Code::kOverloaded) {
+    Status status = data_->Apply(log_->at(index), At(index), caller == Caller::kPool);
+    if (caller != Caller::kPool && status.code() == Code::kOverloaded) {
+      if (caller == Caller::kLoop) return;
       status = data_->Apply(log_->at(index), At(index), /*may_wait=*/true);
     }
     EXPECT_TRUE(status.ok()) << status.ToString();
@@ -69,7 +80,8 @@ class JudgedData {
   void Get(Random& random) const {
     std::uint64_t index = applied();
     const std::string key = log_->DrawKey(random, index);
-    const auto value = FromAnyDepth(random, [&](auto depth) { return data_->Get(key, depth); });
+    auto value = data_->Get(key, static_cast<storage::ReadDepth>(random.Below(3)));
+    if (value.status().code() == Code::kUnavailable) value = data_->Get(key, kDisk);
     if (!IsToBeJudged(value.status())) return;
     const std::uint64_t under_way = applied() + 1;
     while (index <= under_way && !log_->Holds(key, *value, index)) ++index;
@@ -77,10 +89,15 @@ class JudgedData {
   }
 
   // [expiry.scan-time]: a page's time tells its moment.
-  void Scan(Random& random) const {
+  void Scan(Random& random, Caller caller) const {
     const std::uint64_t before = applied();
     const storage::RangeQuery query = log_->DrawQuery(random, before);
-    const auto page = FromAnyDepth(random, [&](auto depth) { return data_->Range(query, depth); });
+    auto page = data_->Range(
+        query, caller == Caller::kPool ? kDisk : static_cast<storage::ReadDepth>(random.Below(2)));
+    if (caller != Caller::kPool && page.status().code() == Code::kUnavailable) {
+      if (caller == Caller::kLoop) return;
+      page = data_->Range(query, kDisk);
+    }
     if (query.is_over && page.status().code() == Code::kOverloaded) return;
     if (!IsToBeJudged(page.status()) || *query.end <= query.begin) return;
     const std::uint64_t moment = std::max(page->time.value(), opened_at_);
@@ -116,16 +133,12 @@ class JudgedData {
     return read.ok();
   }
 
-  template <typename Read>
-  static std::invoke_result_t<Read, storage::ReadDepth> FromAnyDepth(Random& random, Read read) {
-    auto found = read(static_cast<storage::ReadDepth>(random.Below(3)));
-    if (found.status().code() != Code::kUnavailable) return found;
-    return read(storage::ReadDepth::kDisk);
-  }
+  static constexpr storage::ReadDepth kDisk = storage::ReadDepth::kDisk;
 
   const DrawnLog* const log_;
   const std::shared_ptr<storage::ShardData> data_;
   const std::uint64_t opened_at_;
+  std::mutex applying_;
   TimeInMemory time_;
 };
 
@@ -133,6 +146,7 @@ class JudgedData {
 class RandomStore : public testing::TestWithParam<std::uint64_t> {
  protected:
   static constexpr std::uint32_t kShards = 3;
+  static constexpr std::chrono::seconds kPatience{10};
 
   /// A directory, and what is known of it from one process to the next.
   struct Disk {
@@ -149,6 +163,8 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
     }
 
     ScratchDir dir;
+    std::shared_ptr<StallingDisk> files =
+        std::make_shared<StallingDisk>(std::make_shared<FailingReads>());
     std::vector<Copy> copies;
   };
 
@@ -163,7 +179,8 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
     options.open_files_max = random_.OneIn(2) ? 20 : 512;
     options.table_bytes = std::uint64_t{4} << 10 << random_.Below(10);
     options.base_level_bytes = options.table_bytes << random_.Below(4);
-    options.file_system = std::make_shared<FailingReads>();
+    options.file_system = disk.files;
+    options.write_failures.on_closed_while_full = [] { std::abort(); };  // So writes wait.
     options.replay_pause_max = std::chrono::milliseconds(random_.Below(200));
     options.flush_on_close_for = std::chrono::seconds(random_.OneIn(4) ? 60 : 0);
     std::unique_ptr<RocksStore> store = RocksStore::Open(options).value();
@@ -187,22 +204,91 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
       return shards[random.Below(kShards)];
     };
     const auto get = [&](Random& random) { any(random).Get(random); };
-    const auto scan = [&](Random& random) { any(random).Scan(random); };
+    const auto scan = [&](Random& random) { any(random).Scan(random, DrawCaller(random)); };
     const std::uint64_t failing = random_.OneIn(2) ? 0 : 2 << random_.Below(7);
     const std::jthread beside[] = {
         Maybe(get, failing),
         Maybe(scan, failing),
         Maybe([&](Random& random) { any(random).ReadAll(); }, failing),
         Maybe([&](Random& random) { Maintain(random, store.get()); }),
+        Maybe([&](Random& random) { any(random).ApplyNext(Caller::kPool); }),
         Maybe([&](Random& random) { Flush(random, shards); }),
+        Maybe([&](Random& random) { CutPower(random, shards); }),
+        Maybe([&](Random& random) { Churn(random, store.get()); }),
         Maybe([&](Random& random) { Send(random.Below(kShards), store.get(), other.get()); })};
-    const bool on_loop = !random_.OneIn(3);
+    const Caller applier = DrawCaller(random_);
     const std::uint64_t applies_per_scan = 1 << random_.Below(12);
     for (std::uint64_t left = random_.Below(4000); left > 0 && !HasFailure(); --left) {
-      any(random_).ApplyNext(on_loop);
+      any(random_).ApplyNext(applier);
       get(random_);
       if (random_.OneIn(applies_per_scan)) scan(random_);
+      if (random_.OneIn(1000)) ServeWhileTheDiskDoesNot(&shards);
     }
+  }
+
+  static Caller DrawCaller(Random& random) {
+    return random.OneIn(3) ? Caller::kPool : Caller::kLoopThenPool;
+  }
+
+  /// [node.loop-reads]: neither a loop nor a get waits for a write to the disk, wherever that
+  /// catches the others.
+  void ServeWhileTheDiskDoesNot(std::deque<JudgedData>* shards) {
+    using State = StallingDisk::State;
+    here_->files->Set(random_.OneIn(2) ? State::kStalls : State::kFull, random_.Below(20));
+    auto loop = std::async(std::launch::async, [&] {
+      for (int turn = 0; turn < 200; ++turn) {
+        JudgedData& shard = (*shards)[random_.Below(kShards)];
+        shard.ApplyNext(Caller::kLoop);
+        shard.Get(random_);
+        if (random_.OneIn(8)) shard.Scan(random_, Caller::kLoop);
+        static_cast<void>(shard.data().size_bytes());
+        EXPECT_TRUE(shard.data().damage().ok());
+        std::this_thread::sleep_for(std::chrono::microseconds(100));
+      }
+    });
+    // The stacks of all threads tell for whom.
+    RF_CHECK(loop.wait_for(kPatience) == std::future_status::ready) << "a loop waits for the disk";
+    here_->files->Set(State::kWorks);
+  }
+
+  /// What is left after a loss of power opens, and each map is of one moment.
+  void CutPower(Random& random, const std::deque<JudgedData>& shards) {
+    std::vector<std::uint64_t> flushed;
+    for (const JudgedData& shard : shards) {
+      flushed.push_back(shard.data().flushed_applied().value().index.value());
+    }
+    const ScratchDir image;
+    here_->files->CutPower(here_->dir.data(), image.data(), random);
+    Options options = image.options();
+    options.expect_existing = true;
+    options.file_system = std::make_shared<StallingDisk>(options.file_system);
+    const Result<std::unique_ptr<RocksStore>> store = RocksStore::Open(options);
+    ASSERT_TRUE(store.ok()) << store.status().ToString();
+    for (const storage::ShardStore::Name name : (*store)->List()) {
+      JudgedData(&logs_[name.shard.value()], store->get(), name).ReadAll();
+    }
+    for (std::uint32_t shard = 0; shard < kShards; ++shard) {
+      const auto data = (*store)->Open(here_->copies[shard].name).value();
+      EXPECT_GE(data->applied().index.value(), flushed[shard]);
+    }
+  }
+
+  /// A further replica comes, and goes.
+  void Churn(Random& random, RocksStore* store) {
+    const storage::ShardStore::Name model = here_->copies[random.Below(kShards)].name;
+    const storage::ShardStore::Name name{model.shard, storage::Generation(1'000'000)};
+    if (random.OneIn(2)) {
+      ASSERT_TRUE(store->Create({name}).ok());
+    } else {
+      ASSERT_EQ(Install(*store->Export(model).value(), store, name).message(), "");
+    }
+    {
+      JudgedData data(&logs_[name.shard.value()], store, name);
+      for (std::uint64_t left = random.Below(100); left > 0; --left) data.ApplyNext(Caller::kPool);
+      EXPECT_TRUE(!random.OneIn(4) || store->MarkDamaged(name, {Code::kCorruption, "bad"}).ok());
+      data.ReadAll();
+    }
+    ASSERT_TRUE(store->Drop(name).ok());
   }
 
   /// A thread that does `work` again and again, or none: each hides some states from the others.
@@ -219,6 +305,7 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
   }
 
   static void Maintain(Random& random, RocksStore* store) {
+    store->FinishDrops();
     store->FitBaseLevels();
     store->Reclaim(random.OneIn(2) ? storage::DiskRoom::kEnough : storage::DiskRoom::kFull);
   }
@@ -235,7 +322,7 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
       durable = flushed;
       return !flushes || flushed >= before;
     };
-    EXPECT_TRUE(Await(has_come, std::chrono::seconds(10)));
+    EXPECT_TRUE(Await(has_come, kPatience));
   }
 
   /// A snapshot replaces the other store's copy.
@@ -244,10 +331,7 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
     Disk::Copy& copy = there_->copies[shard];
     const storage::ShardStore::Name old = copy.name;
     copy = {{old.shard, old.generation + 1}, snapshot->applied().index.value()};
-    const auto import = to->BeginImport(copy.name, snapshot->applied(), snapshot->files()).value();
-    ASSERT_TRUE(Carry(*snapshot, import.get()).ok());
-    const Status finished = import->Finish();
-    ASSERT_TRUE(finished.ok()) << finished.ToString();
+    ASSERT_EQ(Install(*snapshot, to, copy.name).message(), "");
     ASSERT_TRUE(to->Drop(old).ok());
     const JudgedData arrived(&logs_[shard], to, copy.name);
     EXPECT_EQ(arrived.applied(), copy.durable);
@@ -267,12 +351,7 @@ TEST_P(RandomStore, ShowsWhatItsLogSays) {
   }
 }
 
-std::uint64_t StoreSeeds() {
-  const char* const text = std::getenv("RINGFORT_STORE_SEEDS");  // NOLINT: nobody sets any
-  return text == nullptr ? 8 : std::strtoull(text, nullptr, 10);
-}
-
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomStore, testing::Range<std::uint64_t>(0, StoreSeeds()));
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomStore, StoreSeeds());
 
 }  // namespace
 }  // namespace ringfort::rocks
