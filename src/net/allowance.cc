@@ -70,9 +70,12 @@ bool Allowance::BeginScan() {
 std::shared_ptr<Allowance> Allowances::Of(const std::string& client, MonotonicTime now) {
   if (!limits_.any()) return nullptr;
   const std::lock_guard lock(mutex_);
-  std::erase_if(by_client_, [now](const auto& one) {
-    return one.second.use_count() == 1 && one.second->IsWhole(now);
-  });
+  if (now >= sweep_at_) {
+    std::erase_if(by_client_, [now](const auto& one) {
+      return one.second.use_count() == 1 && one.second->IsWhole(now);
+    });
+    sweep_at_ = now + std::chrono::seconds(1);
+  }
   std::shared_ptr<Allowance>& allowance = by_client_[client];
   if (allowance == nullptr) allowance = std::make_shared<Allowance>(limits_);
   return allowance;

@@ -73,6 +73,8 @@ class Allowances {
   const RateLimits limits_;
   std::mutex mutex_;
   std::map<std::string, std::shared_ptr<Allowance>> by_client_;  // With mutex_.
+  /// From when those who have left and owe nothing are forgotten again: that looks at all.
+  MonotonicTime sweep_at_ = kNever;  // With mutex_.
 };
 
 }  // namespace ringfort::net

@@ -1,8 +1,10 @@
 #include "net/client_responder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "net/clocks.h"
+#include "net/crowd.h"
 #include "net/event_loop.h"
 #include "net/session_end.h"
 #include "wire/status_codec.h"
@@ -26,10 +28,16 @@ std::optional<std::uint64_t> ClientResponder::Enter(std::uint64_t client_request
       in_flight_bytes_ >= shared_->options.in_flight_bytes_max) {
     return std::nullopt;
   }
-  if (!in_flight_memory_.Cover(in_flight_bytes_ + bytes)) return std::nullopt;
+  if (!Cover(in_flight_bytes_ + bytes)) return std::nullopt;
   in_flight_bytes_ += bytes;
   place_->SetBusy();
   return in_flight_.Insert({client_request_id, bytes, is_scan});
+}
+
+// One request that stays keeps the table of a whole burst.
+bool ClientResponder::Cover(std::size_t bytes) {
+  return in_flight_memory_.Cover(in_flight_.size() == 0 ? bytes
+                                                        : std::max(bytes, in_flight_.bytes()));
 }
 
 void ClientResponder::Refuse(std::uint64_t client_request_id, const Status& why) {
@@ -47,9 +55,12 @@ std::optional<std::uint64_t> ClientResponder::Leave(std::uint64_t request_id) {
     request = in_flight_.Take(request_id);
     if (!request) return std::nullopt;
     in_flight_bytes_ -= request->bytes;
-    in_flight_memory_.Cover(in_flight_bytes_);
+    Cover(in_flight_bytes_);
     if (is_closed_) return std::nullopt;
-    if (in_flight_.size() == 0) place_->SetIdle(connection_->loop()->Now());
+    if (in_flight_.size() == 0) {
+      place_->SetIdle(connection_->loop()->Now());
+      if (IsCrowd(shared_->counters.client_connections)) in_flight_.Trim(kSmallBufferBytes);
+    }
   }
   if (request->is_scan) allowance_->EndScan();
   return request->client_request_id;

@@ -50,6 +50,8 @@ class ClientResponder final : public Responder {
     bool is_scan = false;
   };
 
+  /// As BudgetShare::Cover, for all that is in flight. With mutex_.
+  bool Cover(std::size_t bytes);
   /// The number that the client gave the request. None: it is answered, or the client has left.
   std::optional<std::uint64_t> Leave(std::uint64_t request_id);
   /// Of an answer that the connection has not taken.

@@ -10,6 +10,7 @@
 #include "net/address.h"
 #include "net/client_requester.h"
 #include "net/client_responder.h"
+#include "net/crowd.h"
 #include "net/event_loop.h"
 #include "net/session_end.h"
 #include "wire/request_parts.h"
@@ -188,6 +189,7 @@ void ClientSession::HandOver() {
   if (!batch_.empty()) shared_->hooks.requests->OnRequests(batch_);
   batch_.clear();
   if (batch_.capacity() > kKeptRequestsMax) batch_.shrink_to_fit();
+  if (IsCrowd(shared_->counters.client_connections)) FreeIfLarge(&batch_);
   if (!points_.empty()) shared_->hooks.requests->OnPoints({caller(), std::exchange(points_, {})});
   connection_->Flush();  // Most gets are answered by now.
 }

@@ -204,7 +204,7 @@ asio::awaitable<void> Connection::ReadLoop() {
     }
     if (!io_->socket.is_open()) co_return;
     if (life_ == Life::kLingering) frames_.Clear();
-    const std::span<char> room = frames_.Room();
+    std::span<char> room = frames_.Room();
     if (room.empty()) {
       const std::uint64_t request_id = frames_.PassOver();
       const std::shared_ptr<Handler> handler = handler_;  // It may close in the call.
@@ -214,9 +214,11 @@ asio::awaitable<void> Connection::ReadLoop() {
     ErrorCode error;
     std::size_t bytes = io_->tls == nullptr ? 0 : Decrypt(room, &error);
     while (bytes == 0 && !error) {
+      const bool gave_up_buffer = IsInCrowd() && frames_.Trim();
       // Not async_read_some, which begins with a receive that mostly finds nothing.
       std::tie(error) = co_await io_->socket.async_wait(Tcp::socket::wait_read, kAwait);
       if (error) break;
+      if (gave_up_buffer) room = frames_.Room();
       if (io_->tls == nullptr) {
         bytes = Receive(room.first(std::min(room.size(), kPieceBytes)), &error);
       } else if (error = TakeEncrypted(); !error) {
@@ -444,6 +446,8 @@ void Connection::LetGo() {
     outbox_.Release();  // A request that is not answered yet holds this object.
   }
   chunks_.clear();
+  FreeIfLarge(&chunks_);
+  FreeIfLarge(&write_buffers_);
   // The last step: the group, and then the loop, may go once it is taken.
   group_->Remove(this);
 }

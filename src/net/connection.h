@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "net/address.h"
 #include "net/asio.h"
+#include "net/crowd.h"
 #include "net/frame_reader.h"
 #include "net/outbox.h"
 #include "net/tcp_progress.h"
@@ -108,6 +109,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
     /// What is read beyond read_buffer_bytes and what waits to be written takes of it; a frame for
     /// which there is no room is passed over. May be null; outlives the connection's life.
     ByteBudget* memory = nullptr;
+    /// How many clients are connected: in a crowd it keeps only small buffers (net/crowd.h). May be
+    /// null; outlives the connection's life.
+    const std::atomic<std::uint64_t>* clients = nullptr;
     /// How long the other side may take no byte of what waits for it, or send none of a frame that
     /// it has begun; and three times as long for the whole frame. Zero: for ever.
     Duration stuck_max{0};
@@ -142,7 +146,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// The other side has said who it is: frames may now be large, and come in batches. Clears the
   /// deadline.
   void set_handshake_done();
-  /// The other side is one of us: Options::memory and stuck_max no longer hold for it.
+  /// The other side is one of us: Options::memory, clients and stuck_max no longer hold for it.
   void set_trusted();
   /// From now on it carries heartbeats: small frames at a steady pace, whose sender misses their
   /// answers by himself. Their progress is looked at less often.
@@ -176,7 +180,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Closes unless these credentials take the certificate and the token that the other side has
   /// shown, or shows in a handshake that is yet to end. Looks after `wait`.
   void Recheck(std::shared_ptr<const tls::Credentials> credentials, Duration wait = Duration(0));
-  /// The same at once, of one that is encrypted().
+  /// The same if Options::credentials are not the keyring's any more. Right after Adopt or Dial:
+  /// until then, a Recheck of its group did not find it.
+  void RecheckIfOutdated(const tls::Keyring& keyring);
+  /// As Recheck at once, of one that is encrypted().
   void CloseUnlessTakenBy(const tls::Credentials& credentials);
   /// Closes; what was not written is dropped.
   void Close(Status why);
@@ -255,6 +262,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// False: something is left of it.
   bool WriteAtOnce();
   void CountWritten(std::size_t bytes) const;
+  /// Nothing waits and nothing is being written. With mutex_.
+  void TrimWriter();
   /// The next part of chunks_ into write_buffers_; false: there is none.
   bool EncryptNext();
   void OnWritten(ErrorCode error, std::size_t bytes);
@@ -267,6 +276,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// What is here while it is paused are frames in the handler's hands.
   [[nodiscard]] bool HasBegunFrame() const {
     return frames_.passes_over() || (frames_.has_begun() && !paused_);
+  }
+
+  [[nodiscard]] bool IsInCrowd() const {
+    return options_.clients != nullptr && !trusted_ && IsCrowd(*options_.clients);
   }
 
   /// As closed(), for other threads.

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/check.h"
 #include "base/pieces.h"
 #include "net/connection_io.h"
 #include "net/event_loop.h"
@@ -170,6 +171,12 @@ void Connection::Recheck(std::shared_ptr<const tls::Credentials> credentials, Du
       waited->CloseUnlessTakenBy(*std::exchange(waited->rechecks_by_, nullptr));
     });
   });
+}
+
+void Connection::RecheckIfOutdated(const tls::Keyring& keyring) {
+  RF_CHECK(!encrypted_);
+  auto current = keyring.current();
+  if (current != options_.credentials) rechecks_by_ = std::move(current);
 }
 
 void Connection::CloseUnlessTakenBy(const tls::Credentials& credentials) {

@@ -99,6 +99,7 @@ void Connection::StartWrite() {
     if (!outbox_.Take(&chunks_)) {
       writer_awake_ = false;
       if (life_ == Life::kLingering) Lingered();
+      TrimWriter();
       return;
     }
     writer_awake_ = true;
@@ -140,8 +141,17 @@ bool Connection::WriteAtOnce() {
     WakeWriter();
   } else {
     outbox_.Take(&chunks_);  // Frees what was written: no budget counts it any more.
+    TrimWriter();
   }
   return true;
+}
+
+void Connection::TrimWriter() {
+  if (!IsInCrowd()) return;
+  outbox_.Trim();
+  FreeIfLarge(&chunks_);
+  FreeIfLarge(&write_buffers_);
+  FreeIfLarge(&io_->encrypted);
 }
 
 void Connection::CountWritten(std::size_t bytes) const {

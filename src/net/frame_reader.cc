@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/pieces.h"
+#include "net/crowd.h"
 
 namespace ringfort::net {
 namespace {
@@ -15,6 +16,25 @@ namespace {
 constexpr std::size_t kKeptBufferBytes = std::size_t{256} << 10;
 /// How much more memory than has arrived an announced frame may ask for.
 constexpr std::size_t kGrowthMax = 4;
+
+/// What a reader of this thread has given up last. The readers of a crowd use it in turn: the
+/// allocator takes a lock for a block of that size.
+struct SpareBuffer {
+  std::shared_ptr<char[]> buffer;
+  std::size_t capacity = 0;
+
+  static SpareBuffer& OfThread() {
+    thread_local SpareBuffer spare;
+    return spare;
+  }
+};
+
+std::shared_ptr<char[]> NewBuffer(std::size_t capacity) {
+  SpareBuffer& spare = SpareBuffer::OfThread();
+  if (spare.capacity == capacity) return std::exchange(spare, {}).buffer;
+  // Not in one block with its count: that would take the next of the allocator's sizes.
+  return std::make_unique_for_overwrite<char[]>(capacity);
+}
 
 }  // namespace
 
@@ -54,8 +74,7 @@ SharedBytes FrameReader::Share(std::string_view part) const {
 
 bool FrameReader::Reallocate(std::size_t bytes) {
   if (!memory_.Cover(bytes - buffer_bytes_)) return false;
-  // Not in one block with its count: that would take the next of the allocator's sizes.
-  std::shared_ptr<char[]> larger = std::make_unique_for_overwrite<char[]>(bytes);
+  std::shared_ptr<char[]> larger = NewBuffer(bytes);
   CopyInPieces({buffer_.get() + begin_, end_ - begin_}, larger.get());
   buffer_ = std::move(larger);
   capacity_ = bytes;
@@ -103,12 +122,21 @@ bool FrameReader::TakeRestOf(const FrameReader& other) {
   return true;
 }
 
+bool FrameReader::Trim() {
+  FreeIfLarge(&frames_);
+  if (begin_ != end_) return false;
+  RF_CHECK(capacity_ <= kept_bytes_);  // So nobody shares it.
+  SpareBuffer::OfThread() = {std::move(buffer_), std::exchange(capacity_, 0)};
+  return true;
+}
+
 void FrameReader::LeaveBudget() {
   memory_.Leave();
   kept_bytes_ = kKeptBufferBytes;
 }
 
 void FrameReader::Release() {
+  FreeIfLarge(&frames_);
   buffer_.reset();
   capacity_ = begin_ = end_ = 0;
   memory_.Leave();

@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "net/crowd.h"
 #include "ringfort/limits.h"
 
 namespace ringfort::net {
@@ -87,10 +88,15 @@ void Outbox::LeaveBudget() {
   reserved_.Leave();
 }
 
+void Outbox::Trim() {
+  FreeIfLarge(&spare_);
+  if (waiting_.empty()) FreeIfLarge(&waiting_);
+}
+
 void Outbox::Release() {
   waiting_.clear();
   open_ = false;
-  spare_.shrink_to_fit();
+  Trim();
   pooled_.Leave();
   LeaveBudget();
 }

@@ -76,6 +76,8 @@ class Outbox {
   bool Take(std::vector<Chunk>* chunks);
   /// All that was taken is written: it waits no more.
   void MarkWritten();
+  /// Frees the memory that it keeps for the next frames, but for a little.
+  void Trim();
   /// Nothing more will be written: frees what waits. It still counts as not taken.
   void Release();
   /// What waits takes of nobody's budget from now on.

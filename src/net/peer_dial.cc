@@ -38,6 +38,7 @@ void PeerDial::Start(ConnectionGroup* group, OutboxBound outbox, const StallsInA
   connection_ = std::make_shared<Connection>(loop_, group, shared_from_this(), options);
   connection_->Dial(target_.address, target_.is_patient ? kPatientConnectTimeout : kConnectTimeout,
                     target_.is_patient ? kPatientSynAnswerMax : kSynAnswerMax);
+  if (options.credentials != nullptr) connection_->RecheckIfOutdated(*trust.keyring);
 }
 
 void PeerDial::Abandon(Status why) {

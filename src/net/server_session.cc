@@ -278,6 +278,7 @@ void BeginSession(ListenerShared* shared, EventLoop* loop, Tcp::socket socket) {
   options.outbox.reserve = &shared->reserve_memory;
   options.traffic = &shared->counters.traffic;
   options.memory = shared->client_memory.get();
+  options.clients = &shared->counters.client_connections;
   options.stuck_max = shared->options.stuck_max;
   const std::shared_ptr<tls::Keyring>& keyring = shared->hooks.trust.keyring;
   if (keyring != nullptr) options.credentials = keyring->current();
@@ -285,6 +286,7 @@ void BeginSession(ListenerShared* shared, EventLoop* loop, Tcp::socket socket) {
   const auto connection = std::make_shared<Connection>(
       loop, &shared->group, std::make_shared<Unidentified>(shared), options);
   connection->Adopt(std::move(socket));
+  if (keyring != nullptr) connection->RecheckIfOutdated(*keyring);
 }
 
 }  // namespace ringfort::net

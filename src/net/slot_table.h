@@ -42,8 +42,13 @@ class SlotTable {
     if (found == nullptr) return std::nullopt;
     std::optional<T> value(std::move(*found));
     Release(static_cast<std::uint32_t>(ticket));
-    if (size_ == 0 && slots_.size() > kKeptSlotsMax) Shrink();
+    Trim(kKeptSlotsMax * sizeof(Slot));
     return value;
+  }
+
+  /// Frees the slots of an empty table, if they take more than that.
+  void Trim(std::size_t bytes_max) {
+    if (size_ == 0 && bytes() > bytes_max) Shrink();
   }
 
   /// Empties the table.
@@ -66,6 +71,8 @@ class SlotTable {
   }
 
   [[nodiscard]] std::size_t size() const { return size_; }
+  /// Of all slots, also the free ones.
+  [[nodiscard]] std::size_t bytes() const { return slots_.size() * sizeof(Slot); }
 
  private:
   struct Slot {

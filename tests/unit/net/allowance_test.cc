@@ -84,6 +84,16 @@ TEST(Allowances, AreNotFilledByDialingAnew) {
   EXPECT_TRUE(left.expired()) << "what is paid for is forgotten";
 }
 
+// The run: 10,000 clients dial together, and each hello looks at all who came before.
+TEST(Allowances, AreNotAllLookedAtForEachNewcomer) {
+  Allowances allowances({.requests_per_second = 1});
+  const std::weak_ptr<Allowance> left = allowances.Of("a", At(0));
+  allowances.Of("b", At(999));
+  EXPECT_FALSE(left.expired());
+  allowances.Of("c", At(1000));
+  EXPECT_TRUE(left.expired());
+}
+
 TEST(Allowances, AreSharedByTheConnectionsOfOneClient) {
   Allowances none({});
   EXPECT_EQ(none.Of("a", At(0)), nullptr);

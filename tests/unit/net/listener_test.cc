@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "net/crowd.h"
 #include "net/server.h"
 #include "tests/unit/base/heap_bytes.h"
 #include "tests/unit/net/loopback.h"
@@ -583,6 +584,62 @@ TEST_F(ListenerTest, AnIdleConnectionKeepsLittleOfItsLargestBurst) {
   }
   for (std::uint32_t id = 1; id <= kBurst; ++id) AnswerTo(id, client.get());
   EXPECT_TRUE(Eventually([&] { return HeapBytes() < before + 300'000; })) << HeapBytes() - before;
+}
+
+TEST_F(ListenerTest, ARequestThatStaysCountsForTheTableOfItsBurst) {
+  constexpr std::uint32_t kBurst = 16'000;
+  Open();
+  const auto client = Client();
+  Ask(client.get(), kBurst);
+  std::vector<IncomingRequest> held;
+  while (held.size() < kBurst) held.push_back(*requests_.held.Next());
+  const auto answer = [&](std::uint32_t id) {
+    held[id - 1].responder->Send(held[id - 1].request_id, proto::Response());
+    AnswerTo(id, client.get());
+  };
+  for (std::uint32_t id = 1; id < kBurst; ++id) answer(id);
+  EXPECT_GT(listener_->client_bytes(), kBurst * 30U);
+  answer(kBurst);
+  EXPECT_TRUE(Eventually([&] { return listener_->client_bytes() == 0; }));
+}
+
+// [node.bounded]: what one connection may keep, ten thousand may not.
+TEST_F(ListenerTest, ConnectionsOfACrowdKeepNothingOfTheirBursts) {
+  constexpr std::uint32_t kBurst = 250;
+  constexpr std::size_t kMore = 100;
+  Open();
+  std::vector<std::unique_ptr<RawSocket>> clients;
+  while (clients.size() < kFewClients) clients.push_back(Client());
+  const std::size_t before = HeapBytes();
+  proto::Response response;
+  response.mutable_got()->add_entries()->set_value(std::string(200, 'v'));
+  while (clients.size() < kFewClients + kMore) {
+    RawSocket* const client = clients.emplace_back(Client()).get();
+    Ask(client, kBurst);
+    std::vector<IncomingRequest> held;
+    while (held.size() < kBurst) held.push_back(*requests_.held.Next());
+    RunOn(&first_, [&] {  // So that they leave together.
+      for (const IncomingRequest& one : held) one.responder->Send(one.request_id, response);
+    });
+    for (std::uint32_t id = 1; id <= kBurst; ++id) AnswerTo(id, client);
+  }
+  EXPECT_TRUE(Eventually([&] { return HeapBytes() < before + kMore * 20'000; }))
+      << (HeapBytes() - before) / kMore;
+}
+
+TEST_F(ListenerTest, AFrameThatComesInPiecesIsKeptInACrowd) {
+  Open();
+  std::vector<std::unique_ptr<RawSocket>> clients;
+  while (clients.size() <= kFewClients) clients.push_back(Client());
+  std::string frames;
+  ASSERT_TRUE(wire::AppendFrame(&frames, FrameType::kRequest, 1, RequestOfShard(1)));
+  const std::size_t cut = frames.size() + 3;
+  ASSERT_TRUE(wire::AppendFrame(&frames, FrameType::kRequest, 2, RequestOfShard(2)));
+  clients[0]->Write(frames.substr(0, cut));
+  EXPECT_EQ(requests_.held.Next()->request.shard(), 1U);
+  for (EventLoop* loop : {&first_, &second_}) RunOn(loop, [] {});  // It waits for the rest.
+  clients[0]->Write(frames.substr(cut));
+  EXPECT_EQ(requests_.held.Next()->request.shard(), 2U);
 }
 
 TEST_F(ListenerTest, AClientThatDoesNotReadIsClosed) {

@@ -10,6 +10,7 @@
 
 #include "net/channel.h"
 #include "net/connection_group.h"
+#include "net/crowd.h"
 #include "net/server.h"
 #include "tests/unit/base/heap_bytes.h"
 #include "tests/unit/net/loopback.h"
@@ -399,6 +400,52 @@ TEST_F(TrustTest, NewFilesAreHeldAgainstOneConnectionAfterTheOther) {
   }
   EXPECT_GE(std::chrono::steady_clock::now() - began,
             (kClients - 1) * ConnectionGroup::kRecheckPause);
+}
+
+// The files change just as it is made: it has the old ones, and is not in its group yet.
+TEST_F(TrustTest, ARevocationCountsForAConnectionThatIsJustBeginning) {
+  OpenWithTls();
+  const auto keyring = *tls::Keyring::Open(Make(auth::Role::kReadWrite, "ada"));
+  const auto stranger = std::make_shared<Stranger>(HelloOfClient(), nullptr);
+  const auto connection = std::make_shared<Connection>(
+      &loop_, &group_, stranger, Connection::Options{.credentials = keyring->current()});
+  ASSERT_TRUE(tls::Revoke(dir_, dir_ + "/1").ok());
+  std::filesystem::copy(dir_ + "/" + tls::kRevokedFile, dir_ + "/ada");
+  ASSERT_THAT(keyring->Refresh(), HasSubstr("count from now on"));
+  group_.Recheck(keyring->current());
+  RunOn(&loop_, [&] {
+    connection->Dial({"127.0.0.1", port_}, std::chrono::seconds(5), std::chrono::seconds(5));
+    connection->RecheckIfOutdated(*keyring);
+  });
+  EXPECT_THAT(stranger->answer.Next()->message(), HasSubstr("not taken any more"));
+}
+
+// [node.bounded]
+TEST_F(TrustTest, ConnectionsOfACrowdKeepNothingOfWhatTheyHaveEncrypted) {
+  OpenWithTls();
+  const auto credentials = tls::Credentials::Load(Make(auth::Role::kReadWrite, "ada")).value();
+  std::deque<RawTls> clients;
+  while (clients.size() <= kFewClients) {
+    RawTls& client = clients.emplace_back(listener_->port(), *credentials);
+    client.socket.Write(client.Seal(FrameType::kHello, HelloOfClient()));
+    client.socket.ReadBytes();
+  }
+  constexpr std::size_t kValueBytes = 60'000;
+  proto::Response response;
+  response.mutable_got()->add_entries()->set_value(std::string(kValueBytes, 'v'));
+  const std::size_t before = HeapBytes();
+  for (RawTls& client : clients) {
+    client.socket.Write(client.Seal(FrameType::kRequest, proto::Request()));
+    const IncomingRequest request = *within_.requests.Next();
+    request.responder->Send(request.request_id, response);
+    for (std::size_t bytes = 0; bytes < kValueBytes;) {
+      const std::size_t more = client.socket.ReadBytes().size();
+      ASSERT_GT(more, 0U);
+      bytes += more;
+    }
+  }
+  EXPECT_TRUE(Eventually([&] { return HeapBytes() < before + clients.size() * 10'000; }))
+      << (HeapBytes() - before) / clients.size();
 }
 
 TEST_F(TrustTest, TokensEndWithTheKeyThatSignedThem) {
