@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 
 #include "auth/identity.h"
 #include "base/time.h"
@@ -36,6 +37,9 @@ class IncomingPoints {
   /// As in Incoming.
   [[nodiscard]] virtual const auth::Identity* who() const { return nullptr; }
   [[nodiscard]] virtual std::shared_ptr<const env::Requester> requester() const { return nullptr; }
+  /// Takes over those at these places, as its own from 0 on. It does not keep the others alive.
+  [[nodiscard]] virtual std::shared_ptr<IncomingPoints> TakePart(
+      std::span<const std::size_t> places) = 0;
 
   /// Of a get. The value is good inside the call.
   virtual void Answer(std::size_t i, const wire::GotEntry& got) = 0;

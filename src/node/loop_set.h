@@ -40,6 +40,13 @@ class LoopSet {
   /// loop, askers take turns, and the items of one keep their order [node.loops-take-turns].
   template <typename Item, typename Work>
   void ShareOut(const void* asker, std::vector<std::vector<Item>> shares, const Work& work) const {
+    ShareOut(asker, std::move(shares), work, [&work](std::span<Item>) { return work; });
+  }
+  /// The same, where another loop calls what `work_apart` returns for its share. That may change
+  /// the items.
+  template <typename Item, typename Work, typename WorkApart>
+  void ShareOut(const void* asker, std::vector<std::vector<Item>> shares, const Work& work,
+                const WorkApart& work_apart) const {
     std::optional<std::size_t> own;
     for (std::size_t i = 0; i < shares.size(); ++i) {
       if (shares[i].empty()) continue;
@@ -49,10 +56,11 @@ class LoopSet {
         continue;
       }
       const auto share = std::make_shared<std::vector<Item>>(std::move(shares[i]));
+      const auto its_work = work_apart(std::span<Item>(*share));
       for (std::span<Item> left(*share); !left.empty();) {
         const std::span<Item> piece = left.first(std::min(left.size(), kPieceItems));
         left = left.subspan(piece.size());
-        loop->loop()->PostFor(asker, [loop, share, piece, work] { work(loop, piece); });
+        loop->loop()->PostFor(asker, [loop, share, piece, its_work] { its_work(loop, piece); });
       }
     }
     if (own) work(loops_[*own].get(), std::span<Item>(shares[*own]));

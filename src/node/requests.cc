@@ -1,5 +1,6 @@
 // What clients ask: it is judged here, and goes to the loop of its shard.
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "auth/identity.h"
@@ -185,10 +186,20 @@ void Node::HandlePoints(const std::shared_ptr<IncomingPoints>& batch) {
     if (places.empty()) places.reserve(points.size() / loops.size());
     places.push_back(i);
   }
-  loops.ShareOut(AskerOf(batch->requester()), std::move(by_loop),
-                 [this, batch, now](ShardLoop* loop, std::span<const std::size_t> places) {
-                   SubmitPoints(loop, batch.get(), places, now);
-                 });
+  const auto submit = [this, now](std::shared_ptr<IncomingPoints> from) {
+    return
+        [this, now, from = std::move(from)](ShardLoop* loop, std::span<const std::size_t> places) {
+          SubmitPoints(loop, from.get(), places, now);
+        };
+  };
+  // [node.bounded]: what waits for a slow loop does not keep the requests of other loops alive.
+  const auto submit_apart = [&](std::span<std::size_t> places) {
+    if (places.size() == points.size()) return submit(batch);
+    std::shared_ptr<IncomingPoints> part = batch->TakePart(places);
+    std::iota(places.begin(), places.end(), 0);
+    return submit(std::move(part));
+  };
+  loops.ShareOut(AskerOf(batch->requester()), std::move(by_loop), submit(batch), submit_apart);
   if (!others.empty()) Handle(std::move(others));
 }
 

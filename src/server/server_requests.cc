@@ -10,13 +10,17 @@ namespace ringfort::server {
 
 class Server::Points final : public node::IncomingPoints {
  public:
-  Points(Server* server, net::IncomingPointRequests batch)
-      : server_(server), batch_(std::move(batch)) {}
+  Points(Server* server, net::IncomingPointRequests batch, MonotonicTime begin)
+      : server_(server), batch_(std::move(batch)), begin_(begin) {}
 
   [[nodiscard]] const wire::PointRequests& points() const override { return batch_.points; }
   [[nodiscard]] const auth::Identity* who() const override { return batch_.who.get(); }
   [[nodiscard]] std::shared_ptr<const env::Requester> requester() const override {
     return batch_.requester;
+  }
+  std::shared_ptr<IncomingPoints> TakePart(std::span<const std::size_t> places) override {
+    net::IncomingPointRequests part{net::Caller(batch_), batch_.points.Part(places)};
+    return std::make_shared<Points>(server_, std::move(part), begin_);
   }
   void Answer(std::size_t i, const wire::GotEntry& got) override {
     batch_.responder->Send(batch_.points.IdOf(i), got);
@@ -54,11 +58,11 @@ class Server::Points final : public node::IncomingPoints {
 
   Server* const server_;
   const net::IncomingPointRequests batch_;
-  const MonotonicTime begin_ = net::MonotonicNow();
+  const MonotonicTime begin_;
 };
 
 void Server::OnPoints(net::IncomingPointRequests batch) {
-  node_->HandlePoints(std::make_shared<Points>(this, std::move(batch)));
+  node_->HandlePoints(std::make_shared<Points>(this, std::move(batch), net::MonotonicNow()));
 }
 
 void Server::OnRequests(std::span<net::IncomingRequest> batch) {

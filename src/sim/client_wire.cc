@@ -25,6 +25,9 @@ class OnePoint final : public node::IncomingPoints {
   }
   [[nodiscard]] const wire::PointRequests& points() const override { return points_; }
   [[nodiscard]] const auth::Identity* who() const override { return incoming_.who.get(); }
+  std::shared_ptr<IncomingPoints> TakePart(std::span<const std::size_t> /*places*/) override {
+    return std::make_shared<OnePoint>(points_[0], std::move(incoming_));
+  }
   void Answer(std::size_t i, const wire::GotEntry& got) override { TakeAnswer(i)(got); }
   wire::TakeEntry TakeAnswer(std::size_t /*i*/) override {
     return [reply = incoming_.reply](const wire::GotEntry& got) { reply(wire::ResponseOf(got)); };

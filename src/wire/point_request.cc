@@ -1,5 +1,7 @@
 #include "wire/point_request.h"
 
+#include <algorithm>
+
 #include <protozero/exception.hpp>
 
 #include "base/pieces.h"
@@ -355,7 +357,7 @@ OwnedPointRequest::OwnedPointRequest(const PointRequest& point) : PointRequest(p
 
 void PointRequests::Add(std::uint64_t id, const PointRequest& point) {
   constexpr std::size_t kUsualCount = 8;
-  if (kept_.empty()) {
+  if (kept_.capacity() == 0) {
     kept_.reserve(kUsualCount);
     bytes_.reserve(kUsualCount * 128);
   }
@@ -372,6 +374,26 @@ PointRequest PointRequests::operator[](std::size_t i) const {
   PointRequest point = kept_[i].point;
   SetViews(bytes_.data() + kept_[i].begin, &point);
   return point;
+}
+
+PointRequests PointRequests::Part(std::span<const std::size_t> places) const {
+  PointRequests part;
+  part.kept_.reserve(places.size());
+  std::size_t bytes = 0;
+  for (const std::size_t i : places) {
+    ForEachView(kept_[i].point, [&bytes](std::string_view view) { bytes += view.size(); });
+  }
+  part.bytes_.reserve(bytes);
+  for (const std::size_t i : places) {
+    PointRequest point = (*this)[i];
+    if (point.has_large_value()) {
+      point.put->shared_value =
+          &*std::ranges::find(large_values_, point.put->value.data(),
+                              [](const SharedBytes& value) { return value.view().data(); });
+    }
+    part.Add(IdOf(i), point);
+  }
+  return part;
 }
 
 }  // namespace ringfort::wire

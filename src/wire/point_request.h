@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -113,6 +114,8 @@ class PointRequests {
   [[nodiscard]] bool IsPut(std::size_t i) const { return kept_[i].point.put.has_value(); }
   /// Good until this changes, or is moved.
   [[nodiscard]] PointRequest operator[](std::size_t i) const;
+  /// Those at these places, in that order. Large values are shared, the rest is copied.
+  [[nodiscard]] PointRequests Part(std::span<const std::size_t> places) const;
 
  private:
   struct Kept {

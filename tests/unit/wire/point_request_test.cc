@@ -188,6 +188,32 @@ TEST(PointRequest, ALargeValueIsSharedByAllWhoKeepIt) {
   EXPECT_TRUE(points[0].put->value == value);
 }
 
+TEST(PointRequest, APartOutlivesTheWholeAndCopiesNoLargeValue) {
+  Random random(7);
+  std::vector<std::string> sent;
+  auto whole = std::make_unique<PointRequests>();
+  std::vector<std::size_t> places;
+  for (std::size_t id = 0; id < 300; ++id) {
+    sent.push_back((random.OneIn(2) ? AnyGet(&random) : AnyPut(&random)).SerializeAsString());
+    whole->Add(id, DecodePointRequest(sent.back()).value());
+    if (random.OneIn(3)) places.push_back(id);
+  }
+  const PointRequests part = whole->Part(places);
+  ASSERT_EQ(part.size(), places.size());
+  int large = 0;
+  for (std::size_t i = 0; i < part.size(); ++i) {
+    if (!part[i].has_large_value()) continue;
+    ++large;
+    EXPECT_TRUE(part[i].put->value.data() == (*whole)[places[i]].put->value.data());
+  }
+  EXPECT_GT(large, 1);
+  whole.reset();
+  for (std::size_t i = 0; i < part.size(); ++i) {
+    EXPECT_EQ(part.IdOf(i), places[i]);
+    EXPECT_TRUE(EncodePayload(part[i]).Join() == sent[places[i]]);
+  }
+}
+
 using Form = RequestView::Form;
 
 proto::Response ResponseTo(Form asked, const PointResult& result) {
