@@ -162,7 +162,9 @@ void Frontend::Increment(const Key& key, std::int64_t by, const IncrementOptions
          .trace = options.trace},
         [callback = std::move(callback)](const Result<BatchResult>& written) {
           if (!written.ok()) return callback(written.status());
-          if (written.value().counters.size() != 1) return callback(WrongAnswer("an increment"));
+          if (written.value().counters.size() != 1) {
+            return callback(WrongAnswer("an increment").set_effect(Effect::kUnknown));
+          }
           callback(written.value().counters[0]);
         });
 }

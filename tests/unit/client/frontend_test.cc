@@ -209,6 +209,17 @@ TEST_F(FrontendTest, ManyLargeValuesAreFetchedInSmallerLots) {
   for (const Result<Found>& result : results) EXPECT_EQ(result.status().code(), Code::kNotFound);
 }
 
+TEST_F(FrontendTest, AnIncrementWhoseAnswerLacksItsCounterMayHaveHappened) {
+  cluster_.answer = [](std::uint32_t, const proto::Request& request) {
+    std::optional<proto::Response> response;
+    if (request.has_write()) response.emplace().mutable_written()->set_version(7);
+    return response;
+  };
+  auto counted = std::make_shared<Awaited<Result<std::int64_t>>>();
+  frontend_->Increment({"user:17", "orders"}, 1, {}, Into(counted));
+  EXPECT_EQ(Wait(counted).status().effect(), Effect::kUnknown);
+}
+
 TEST_F(FrontendTest, ABatchIsOneWriteAndSaysWhatItsCountersAre) {
   const auto write = [this](const Batch& batch) {
     auto handle = std::make_shared<Awaited<Result<BatchResult>>>();
