@@ -215,9 +215,8 @@ void Sessions::Forget(SessionId id) {
 
 void Sessions::Expire(SessionTime now, Leaves leaves, SessionId newest) {
   while (true) {
-    const LastUse longest = LongestUnused();
-    if (HasPassed(kSessionLifetimeUs, longest.first, now)) {
-      Forget(longest.second);
+    if (const std::optional<SessionId> expired = UnusedFor(kSessionLifetimeUs, now)) {
+      Forget(*expired);
       continue;
     }
     if (standings_.size() <= kSessionsMax) return;
@@ -225,7 +224,7 @@ void Sessions::Expire(SessionTime now, Leaves leaves, SessionId newest) {
     if (leaves == Leaves::kNeverWrote) leaving = FirstOfLargestOwner(SessionId());
     if (leaves == Leaves::kOfLargestOwner) leaving = FirstOfLargestOwner(newest);
     if (leaves == Leaves::kAfterGrace) leaving = FirstAfterGrace(newest, now);
-    Forget(leaving.value_or(longest.second));
+    Forget(leaving ? *leaving : LongestUnused().second);
   }
 }
 
@@ -244,6 +243,15 @@ bool Sessions::IsUpToDate(SessionId id) {
 Sessions::LastUse Sessions::LongestUnused() {
   while (!IsUpToDate(by_use_.begin()->second)) continue;
   return *by_use_.begin();
+}
+
+// A standing is never later than its session. Those that are late enough need no look: to put all
+// of a full table right takes milliseconds.
+std::optional<SessionId> Sessions::UnusedFor(std::uint64_t span_us, SessionTime now) {
+  while (HasPassed(span_us, by_use_.begin()->first, now)) {
+    if (const SessionId id = by_use_.begin()->second; IsUpToDate(id)) return id;
+  }
+  return std::nullopt;
 }
 
 std::optional<SessionId> Sessions::FirstOfLargestOwner(SessionId passed_over,
@@ -268,7 +276,7 @@ std::optional<SessionId> Sessions::FirstAfterGrace(SessionId newest, SessionTime
   // to replica. But they come after `first`, so none is past its grace.
   const std::optional<SessionId> written = FirstOfLargestOwner(newest, /*must_have_written=*/true);
   if (written && is_past_grace(*written)) return written;
-  return HasPassed(kAbandonedAfterUs, LongestUnused().first, now) ? std::nullopt : first;
+  return UnusedFor(kAbandonedAfterUs, now) ? std::nullopt : first;
 }
 
 void Sessions::SetStanding(SessionId id, const std::optional<Standing>& standing) {

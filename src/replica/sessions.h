@@ -140,6 +140,8 @@ class Sessions {
   /// False: it was put right, and another may come first now.
   bool IsUpToDate(SessionId id);
   LastUse LongestUnused();
+  /// That one, if it was not used for longer than that.
+  std::optional<SessionId> UnusedFor(std::uint64_t span_us, SessionTime now);
   /// None when the owner has no such session but `passed_over`.
   std::optional<SessionId> FirstOfLargestOwner(SessionId passed_over,
                                                bool must_have_written = false);

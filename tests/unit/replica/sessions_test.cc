@@ -7,6 +7,7 @@
 #include "ringfort/disk.pb.h"
 #include "ringfort/limits.h"
 #include "storage/encoding.h"
+#include "tests/unit/base/heap_bytes.h"
 
 namespace ringfort::replica {
 namespace {
@@ -439,6 +440,24 @@ TEST_F(BoundedOutcomes, WhatIsAnsweredNeitherCountsNorKeepsItsRoom) {
     ASSERT_LE(sessions_.Find(SessionId(id))->outcomes.capacity(), 4U);
   }
   EXPECT_EQ(sessions_.size(), 2 * kFit);
+}
+
+// The run: thousands of clients write, and one more starts. That held the loop for milliseconds in
+// each shard.
+TEST(Sessions, OneMoreDoesNotSortAllThatHaveWritten) {
+  Sessions sessions;
+  std::uint64_t now = 0;
+  const std::uint64_t many = kSessionsMax - 1;
+  for (std::uint64_t id = 1; id <= many; ++id) {
+    sessions.Open(SessionId(id), SessionTime(++now), Leaves::kAfterGrace);
+  }
+  for (std::uint64_t id = 1; id <= many; ++id) {
+    sessions.Use(SessionId(id), Sequence(2), SessionTime(++now));
+  }
+  sessions.Commit();
+  const std::size_t before = HeapBytes();  // Each that is sorted is noted, to be taken back.
+  sessions.Open(SessionId(many + 1), SessionTime(++now), Leaves::kAfterGrace);
+  EXPECT_LT(HeapBytes(), before + 10'000);
 }
 
 // One replica applies entry by entry. Another tries batches, takes them back, and is loaded anew.
