@@ -244,8 +244,10 @@ std::shared_ptr<replica::Replica> ReplicaLoader::Make(const storage::RecoveredSh
   restored.members_entries = recovered.members_entries;
   restored.applied = state.data->applied().index;
   restored.silent_since = silent_since;
+  replica::ReplicaOptions options = options_->replica;
+  options.syncs_commands = recovered.shard == loops_->meta_shard();
   return std::make_shared<replica::Replica>(
-      options_->replica, recovered.shard, recovered.hard_state.self, recovered.generation,
+      options, recovered.shard, recovered.hard_state.self, recovered.generation,
       std::move(restored), std::move(state.data), std::move(state.machine), services_->log,
       services_->shards, &loops_->CellOf(recovered.shard), &loops_->Of(recovered.shard), random);
 }

@@ -376,6 +376,7 @@ void Replica::CarryOut(raft::Ready&& ready, MonotonicTime now, Effects* effects)
     update.hard_state = ready.hard_state;
     update.generation = generation_;
     update.entries = std::move(ready.entries);
+    update.syncs_commands = options_.syncs_commands;
     effects->updates.push_back(std::move(update));
     effects->stored.push_back({shared_from_this(), ready.persist_id});
   }

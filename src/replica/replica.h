@@ -34,6 +34,7 @@
 #include "replica/reader.h"
 #include "replica/repair_slot.h"
 #include "replica/replay_spread.h"
+#include "replica/replica_options.h"
 #include "replica/request.h"
 #include "replica/shard_checksummer.h"
 #include "replica/shard_clock.h"
@@ -48,15 +49,6 @@
 #include "storage/shard_store.h"
 
 namespace ringfort::replica {
-
-struct ReplicaOptions {
-  raft::Options raft;
-  /// Client writes that wait for their outcome, in bytes, at least 512 for each, and reads that
-  /// wait, as a number.
-  std::size_t write_bytes_max = std::size_t{64} << 20;
-  std::size_t waiting_reads_max = 65536;
-  SnapshotTuning snapshot;
-};
 
 /// Held by its host, and by whatever is under way for it in the pool or on the disk.
 class Replica : public std::enable_shared_from_this<Replica> {

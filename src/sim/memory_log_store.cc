@@ -242,7 +242,7 @@ void MemoryLogStore::ForgetUnsynced(Unsynced fate) {
     if (in_flight_ != nullptr && !in_flight_->written) Apply(in_flight_.get());
     SyncWritten();
   }
-  if (fate == Unsynced::kTorn) {
+  if (fate == Unsynced::kTorn || (fate == Unsynced::kLost && options_.relaxed)) {
     torn_ = true;
     for (auto& [id, shard] : synced_) shard.hard_state.suspect = true;
   }

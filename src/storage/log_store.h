@@ -32,10 +32,11 @@ struct LogUpdate {
   /// Consecutive entries. The first may be at or below the last one stored: the stored suffix from
   /// there on is then replaced (Raft's conflict rule). Never leaves a gap.
   std::vector<raft::Entry> entries;
+  bool syncs_commands = false;
 
   /// Also with relaxed durability [log.relaxed].
   [[nodiscard]] bool IsAlwaysSynced() const {
-    return hard_state || base ||
+    return hard_state || base || syncs_commands ||
            std::ranges::count(entries, raft::EntryKind::kMembers, &raft::Entry::kind) > 0;
   }
 };
@@ -59,6 +60,7 @@ struct Recovery {
   /// The log ended in a torn write above the newest batch that is known to be synced: what was torn
   /// may have been acknowledged, so no shard's memory can be relied on [log.amnesia]. The store has
   /// then set `suspect` in every shard's hard state, durably, before it cleaned the torn end away.
+  /// The same where its machine went down while it was open with relaxed durability [log.relaxed].
   bool suspect = false;
 };
 

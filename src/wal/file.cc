@@ -12,11 +12,14 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <limits>
 #include <optional>
+#include <random>
 #include <system_error>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/pieces.h"
 
 namespace ringfort::wal {
@@ -52,6 +55,13 @@ int Disk::Fdatasync(int fd) {
 
 int Disk::Fsync(int fd) {
   return ::fsync(fd);
+}
+
+std::uint64_t Disk::BootId() {
+  std::string id;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
+  std::random_device device;
+  return (id.empty() ? std::uniform_int_distribution<std::uint64_t>()(device) : Hash64(id)) | 2;
 }
 
 std::uint64_t Disk::FreeBytes(int fd) {

@@ -33,6 +33,9 @@ class Disk {
   virtual int Fsync(int fd);
   /// What an ordinary user may still take on the file system of that directory.
   virtual std::uint64_t FreeBytes(int fd);
+  /// Names this boot of the machine: as long as it lasts, the kernel has what was written and not
+  /// synced. Above 1. Where the kernel does not tell, it is another at each call.
+  virtual std::uint64_t BootId();
 
   /// The real one.
   static Disk& Real();

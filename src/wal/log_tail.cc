@@ -113,11 +113,17 @@ Status LogTail::Sync() {
   if (all_synced()) return Status::Ok();
   if (Status status = segment_->file.Sync(); !status.ok()) return status;
   synced_through_ = next_batch_ - 1;
-  return note_.Write({incarnation_, synced_through_, note_.note().torn}, /*sync=*/false);
+  Note note = note_.note();
+  note.synced_through = synced_through_;
+  return note_.Write(note, /*sync=*/false);
 }
 
 Status LogTail::ClearTornNote() {
   return note_.Write({incarnation_, synced_through_, false}, /*sync=*/true);
+}
+
+Status LogTail::NoteRelaxed(std::uint64_t boot) {
+  return note_.Write({incarnation_, synced_through_, false, boot}, /*sync=*/true);
 }
 
 }  // namespace ringfort::wal

@@ -47,6 +47,8 @@ class LogTail {
   Status Sync();
   /// Notes durably that the torn end is marked in the log itself.
   Status ClearTornNote();
+  /// Sets Note::relaxed_in_boot, durably. No torn end is noted.
+  Status NoteRelaxed(std::uint64_t boot);
 
   [[nodiscard]] const std::shared_ptr<Segment>& segment() const { return segment_; }
   [[nodiscard]] bool all_synced() const { return synced_through_ + 1 == next_batch_; }

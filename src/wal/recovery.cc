@@ -116,7 +116,9 @@ Result<RecoveredLog> RecoverLog(Directory& directory, const Incarnation& incarna
   Result<Segments> segments = OpenSegments(directory, scan->segments, disk);
   if (!segments.ok()) return segments.status();
 
-  const bool torn = scan->verdict == Verdict::kTorn || note->note().torn;
+  const std::uint64_t relaxed_in = note->note().relaxed_in_boot;
+  const bool may_lack_batches = relaxed_in != 0 && relaxed_in != disk.BootId();  // [log.relaxed]
+  const bool torn = scan->verdict == Verdict::kTorn || note->note().torn || may_lack_batches;
   // All that was found is on disk. That the end was torn must last before the traces of it go.
   Status noted = note->Write({incarnation, scan->next_batch - 1, torn}, /*sync=*/true);
   if (!noted.ok()) return noted;

@@ -1,4 +1,5 @@
 // Slot: magic "RFSYNCED", turn, incarnation (high, low), batch, torn: u64 each; XXH3 of those.
+// Torn is 0, 1, or Note::relaxed_in_boot, which releases up to 0.11.1 take for 1.
 #include "wal/synced_note.h"
 
 #include "base/bytes.h"
@@ -20,7 +21,7 @@ std::string EncodeSlot(const Note& note, std::uint64_t turn) {
   AppendLittle(&slot, note.incarnation.high);
   AppendLittle(&slot, note.incarnation.low);
   AppendLittle(&slot, note.synced_through);
-  AppendLittle(&slot, static_cast<std::uint64_t>(note.torn ? 1 : 0));
+  AppendLittle(&slot, note.torn ? std::uint64_t{1} : note.relaxed_in_boot);
   AppendLittle(&slot, Hash64(slot));
   return slot;
 }
@@ -39,7 +40,9 @@ std::optional<Slot> DecodeSlot(std::string_view bytes) {
   slot.note.incarnation.high = LoadLittle<std::uint64_t>(at + 16);
   slot.note.incarnation.low = LoadLittle<std::uint64_t>(at + 24);
   slot.note.synced_through = LoadLittle<std::uint64_t>(at + 32);
-  slot.note.torn = LoadLittle<std::uint64_t>(at + 40) != 0;
+  const auto torn = LoadLittle<std::uint64_t>(at + 40);
+  slot.note.torn = torn == 1;
+  slot.note.relaxed_in_boot = torn > 1 ? torn : 0;
   return slot;
 }
 

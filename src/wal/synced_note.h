@@ -21,6 +21,9 @@ struct Note {
   std::uint64_t synced_through = 0;
   /// The log was found torn, and that is not yet written into the log itself.
   bool torn = false;
+  /// Disk::BootId while the log is open with relaxed durability, else 0. If that boot ends first,
+  /// whole batches may be gone without a trace [log.relaxed]. Not beside `torn`.
+  std::uint64_t relaxed_in_boot = 0;
 
   bool operator==(const Note&) const = default;
 };

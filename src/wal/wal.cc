@@ -109,7 +109,8 @@ Wal::~Wal() {
   wake_writer_.notify_one();
   writer_.join();
   // Whoever must know of an error has called Sync before; what was synced stands.
-  if (failure_.ok()) tail_.Sync().IgnoreError();
+  if (!failure_.ok() || !tail_.Sync().ok()) return;
+  if (options_.durability == Durability::kRelaxed) tail_.NoteRelaxed(0).IgnoreError();
 }
 
 /// Writes what recovery owes to the log (a first batch where there is none, the marks of a torn
@@ -151,7 +152,8 @@ Status Wal::PrepareRecovery() {
     }
     recovery_.shards.push_back(std::move(recovered));
   }
-  return Status::Ok();
+  if (options_.durability != Durability::kRelaxed) return Status::Ok();
+  return tail_.NoteRelaxed(options_.disk->BootId());
 }
 
 storage::Recovery Wal::TakeRecovery() {

@@ -14,6 +14,7 @@
 #include "tests/integration/local_cluster.h"
 #include "tests/unit/ctl/run_ctl.h"
 #include "wal/identity_file.h"
+#include "wal/synced_note.h"
 
 namespace ringfort::integration {
 namespace {
@@ -73,6 +74,15 @@ class OldCopies : public testing::Test {
     fs::rename(copy_, cluster_.data_dir(1));
     cluster_.Kill(2);
   }
+  /// Of a relaxed node that was killed: its log was written in another boot of the machine.
+  void Reboot(std::uint32_t node) const {
+    const auto log = wal::Directory::Open((cluster_.data_dir(node) / "log").string()).value();
+    auto file = wal::SyncedNote::Open(*log, /*writable=*/true, wal::Disk::Real()).value();
+    wal::Note note = file.note();
+    ASSERT_EQ(note.relaxed_in_boot, wal::Disk::Real().BootId());
+    ++note.relaxed_in_boot;
+    ASSERT_TRUE(file.Write(note, /*sync=*/false).ok());
+  }
   proto::Identity IdentityOf(std::uint32_t node) const {
     const auto stored = wal::LoadBlob((cluster_.data_dir(node) / "identity").string());
     proto::Identity identity;
@@ -98,6 +108,45 @@ class OldCopies : public testing::Test {
   ScratchDir scratch_;
   const fs::path copy_ = scratch_.path() / "copy";
 };
+
+// [log.relaxed], the run: only node 1 loses power. With node 3, which lacks what 1 and 2
+// acknowledged, it would be a majority.
+TEST_F(OldCopies, OfARelaxedLogAfterALossOfPowerElectNobody) {
+  cluster_.AddFlags({"--durability=relaxed"});
+  StartAndFill();
+  ASSERT_TRUE(cluster_.Stop(3).has_value());
+  Write("x");  // The two others have voted by now.
+  const fs::path log = cluster_.data_dir(1) / "log";
+  fs::copy(log, copy_, fs::copy_options::recursive);
+  Write("y");
+  cluster_.Kill(1);
+  fs::remove_all(log);
+  fs::rename(copy_, log);
+  Reboot(1);
+  ASSERT_TRUE(cluster_.Stop(2).has_value());
+
+  cluster_.Start(1);
+  cluster_.Start(3);
+  EXPECT_TRUE(cluster_.Says(1, "its machine went down"));
+  const auto read = cluster_.Connect().Get(KeyOf(0), {.timeout = seconds(5)});
+  EXPECT_FALSE(read.ok()) << read->value;
+  cluster_.Start(2);
+  ExpectEverywhere("y");
+
+  for (const std::uint32_t node : {1U, 2U, 3U}) cluster_.Kill(node);
+  for (const std::uint32_t node : {1U, 2U, 3U}) Reboot(node);
+  cluster_.StartAll();  // None is trusted, but all are there.
+  ExpectEverywhere("y");
+}
+
+TEST_F(OldCopies, AreNotLeftByAKillOfARelaxedNode) {
+  cluster_.AddFlags({"--durability=relaxed"});
+  StartAndFill();
+  for (const std::uint32_t node : {1U, 2U, 3U}) cluster_.Kill(node);
+  cluster_.Start(1);
+  cluster_.Start(2);
+  ExpectEverywhere("x");
+}
 
 /// The run: node 1 is put back, and with node 3, which lacks what 1 and 2 acknowledged, it would be
 /// a majority.

@@ -83,7 +83,8 @@ class WalOnDisk final : public LogStoreWorld {
 class LogInMemory final : public LogStoreWorld {
  public:
   explicit LogInMemory(bool relaxed)
-      : log_({.relaxed = relaxed,
+      : unsynced_(relaxed ? sim::Unsynced::kKept : sim::Unsynced::kLost),
+        log_({.relaxed = relaxed,
               .when_written = [this](env::Task task) { tasks_.push_back(std::move(task)); },
               .now = [] { return MonotonicTime{}; }}) {}
 
@@ -95,9 +96,10 @@ class LogInMemory final : public LogStoreWorld {
       task();
     }
   }
-  void Crash() override { log_.ForgetUnsynced(sim::Unsynced::kLost); }
+  void Crash() override { log_.ForgetUnsynced(unsynced_); }
 
  private:
+  const sim::Unsynced unsynced_;
   std::deque<env::Task> tasks_;
   sim::MemoryLogStore log_;
 };

@@ -121,6 +121,28 @@ TEST_F(BeginTest, SaysThatItsLogWasTorn) {
   EXPECT_THAT(lines_, said);
 }
 
+// [log.relaxed], the run: nodes store a new map, the meta group forgets it, and makes another of
+// the same version.
+TEST_F(BeginTest, TheMetaGroupSyncsAlsoWithRelaxedDurability) {
+  EmptyLog(/*relaxed=*/true);
+  Start();
+  for (const int shard : {0, MetaShard()}) {
+    proto::PeerMessage batch;
+    proto::AppendRequest* append = FromNode2(shard, 3, &batch)->mutable_append_request();
+    Hear(batch);  // The term is synced in any case.
+    process_->loop.Pass(100ms);
+    proto::LogEntry* entry = append->add_entries();
+    entry->set_term(3);
+    entry->set_index(1);
+    entry->set_kind(static_cast<std::uint32_t>(raft::EntryKind::kCommand));
+    Hear(batch);
+    process_->loop.Pass(100ms);
+    const ShardId id(static_cast<std::uint32_t>(shard));
+    ASSERT_TRUE(log_->Read(id, LogIndex(1), LogIndex(1), 0).ok());
+    EXPECT_EQ(log_->HasSynced(id, LogIndex(1)), shard == MetaShard());
+  }
+}
+
 // [lease.new-replica]
 TEST_F(BeginTest, TheLockoutCountsFromTheLockOfTheDirectory) {
   Start();

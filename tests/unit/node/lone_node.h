@@ -67,9 +67,9 @@ class LoneNodeTest : public testing::Test {
     EmptyLog();
   }
 
-  void EmptyLog() {
+  void EmptyLog(bool relaxed = false) {
     log_ = std::make_unique<sim::MemoryLogStore>(sim::MemoryLogStore::Options{
-        .relaxed = false,
+        .relaxed = relaxed,
         .when_written = [this](env::Task task) { process_->loop.Post(std::move(task)); },
         .now = [this] { return process_->loop.Now(); }});
   }

@@ -77,6 +77,7 @@ TEST_F(MemoryLogStoreTest, RelaxedEntriesAreAcknowledgedAndLostButNotHardStates)
   EXPECT_EQ(done_, 2);
   store.ForgetUnsynced(Unsynced::kLost);
   EXPECT_EQ(LastOf(store), LogIndex(1));
+  EXPECT_TRUE(store.SyncedHardState(vote.shard)->suspect);
 }
 
 TEST_F(MemoryLogStoreTest, SyncIsAtOnceAndCallbacksKeepTheirOrder) {

@@ -57,7 +57,9 @@ class FaultyDisk : public UnsyncedDisk {
   int Fdatasync(int fd) override;
   int Fsync(int fd) override;
   std::uint64_t FreeBytes(int /*fd*/) override { return free_bytes; }
+  std::uint64_t BootId() override { return boot; }
 
+  std::atomic<std::uint64_t> boot{2};
   std::atomic<std::uint64_t> free_bytes{std::uint64_t{1} << 40};
   /// So many of the next reads end with EIO.
   std::atomic<int> failing_reads{0};

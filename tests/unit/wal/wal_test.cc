@@ -403,6 +403,48 @@ TEST_F(WalTest, ClosingSyncsRelaxedWritesToo) {
   EXPECT_NE(LoadImage(dir_).at("synced"), note.at("synced")) << "the note of the sync";
 }
 
+// [log.relaxed]: what was written since the last sync is gone, and the end of the log looks whole.
+TEST_F(WalTest, RelaxedKnowsThatItMayHaveForgotten) {
+  Open(Durability::kRelaxed);
+  ASSERT_TRUE(Append(1).ok());
+  ASSERT_TRUE(wal_->Sync().ok());
+  const Image on_disk = LoadImage(dir_);
+  ASSERT_TRUE(Append(2).ok());
+  const Image in_kernel = LoadImage(dir_);
+  wal_.reset();
+  ++disk_.boot;
+  Open(Durability::kRelaxed);
+  EXPECT_FALSE(wal_->TakeRecovery().suspect) << "it was closed";
+  const auto recover = [this](const Image& image, std::uint64_t boot, Durability durability) {
+    wal_.reset();
+    StoreImage(image, dir_);
+    disk_.boot = boot;
+    Open(durability);
+    return wal_->TakeRecovery();
+  };
+  for (const Durability next : {Durability::kRelaxed, Durability::kSynced}) {
+    EXPECT_FALSE(recover(in_kernel, 2, next).suspect) << "only the process has ended";
+    const storage::Recovery recovery = recover(on_disk, 3, next);
+    EXPECT_EQ(recovery.shards.at(0).last, LogIndex(1));
+    EXPECT_TRUE(recovery.suspect && recovery.shards.at(0).hard_state.suspect);
+    Open(next);
+    EXPECT_FALSE(wal_->TakeRecovery().suspect) << "the shards' own marks tell from now on";
+  }
+}
+
+// There releases up to 0.11.1 read whether the log was torn.
+TEST_F(WalTest, RelaxedNotesItsBootInTheSixthWord) {
+  disk_.boot = 0x0807'0605'0403'0201;
+  Open(Durability::kRelaxed);
+  for (std::uint64_t index = 1; index <= 2; ++index) {  // Both slots.
+    ASSERT_TRUE(Append(index).ok());
+    ASSERT_TRUE(wal_->Sync().ok());
+  }
+  const std::string note = LoadImage(dir_).at("synced");
+  for (const std::size_t slot : {0U, 4096U})
+    EXPECT_EQ(note.substr(slot + 40, 8), "\1\2\3\4\5\6\7\10");
+}
+
 TEST_F(WalTest, SegmentsAreRecycledAndTheDirectoryStaysSmall) {
   Open();
   std::uint64_t last = 0;
