@@ -25,7 +25,9 @@ bool Replica::IsBounded(const proto::Request& request) {
 void Replica::SubmitBounded(Request read) {
   const MonotonicTime now = host_->Now();
   if (age_.IsWithin(MaxAgeOf(read.body), now)) return AnswerNow(std::move(read), now);
-  const bool may_ask = raft_.follows().has_value() && raft_.HasLivePrimary(now) &&
+  // An age is measured by this node's clock, as a lease is.
+  const bool may_ask = options_.raft.lease_reads && raft_.follows().has_value() &&
+                       raft_.HasLivePrimary(now) &&
                        host_->feature_level() >= features::kBoundedReads;
   if (!may_ask) return read.reply(NotPrimary(Effect::kNotApplied));
   reads_.Add(ReadQueue::Wait::kAgeProof, std::move(read));

@@ -110,7 +110,7 @@ DEFINE_uint32(heartbeat_ms, 50,
               "pause between heartbeats, in milliseconds; at most a third of the lease");
 DEFINE_uint32(election_timeout_ms, 600,
               "a primary that is not heard of for so long, in milliseconds, is replaced; at least "
-              "three times the lease");
+              "three times the lease. Give all nodes the same");
 DEFINE_uint32(repair_after_s, 300,
               "a node that is dead for so long, in seconds, or whose log hangs as long, is "
               "replaced: others take its copies "

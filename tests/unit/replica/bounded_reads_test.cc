@@ -19,7 +19,8 @@ using std::chrono::milliseconds;
 /// A follower on node 2, whose primary is on node 3 and has one entry.
 class BoundedReads : public testing::Test {
  protected:
-  BoundedReads() {
+  explicit BoundedReads(bool lease_reads = true)
+      : follower_({.node = 2, .options = {.raft = {.lease_reads = lease_reads}, .snapshot = {}}}) {
     follower_.level = features::kBoundedReads;
     Append(1);
   }
@@ -65,7 +66,12 @@ class BoundedReads : public testing::Test {
     EXPECT_EQ(answer.response.error().primary_hint(), 3U);
   }
 
-  LoneReplica follower_{{.node = 2}};
+  LoneReplica follower_;
+};
+
+class WithoutLeases : public BoundedReads {
+ protected:
+  WithoutLeases() : BoundedReads(/*lease_reads=*/false) {}
 };
 
 TEST_F(BoundedReads, OneQuestionServesAllUntilTheDataAreTooOld) {
@@ -84,6 +90,12 @@ TEST_F(BoundedReads, OneQuestionServesAllUntilTheDataAreTooOld) {
   follower_.Move(milliseconds(2));
   EXPECT_EQ(Read(100)->calls, 0);
   EXPECT_TRUE(Question().has_value());
+}
+
+// The run: only this node has --reads=readindex, for its clock may stop. It stops for 10 s.
+TEST_F(WithoutLeases, AFollowerProvesNoAge) {
+  ExpectSentOn(*Read(100));
+  EXPECT_FALSE(Question().has_value());
 }
 
 // Decision 0039.
