@@ -72,6 +72,7 @@ class ClientSession final : public Connection::Handler,
         allowance_(
             shared->allowances.Of(who_ == nullptr ? "at " + std::to_string(address_) : who_->name,
                                   connection_->loop()->Now())) {
+    connection_->set_client(requester_->asker());
     NoteToken();
   }
 
@@ -149,7 +150,10 @@ void ClientSession::GoOn() {
 void ClientSession::GoOnAfter(Duration wait) {
   EventLoop* const loop = connection_->loop();
   loop->RunAt(loop->Now() + std::clamp(wait, kRestLeast, kRestMost),
-              [self = shared_from_this()] { self->GoOn(); });
+              [loop, self = shared_from_this()] {
+                // Thousands may be due together [node.peers-first].
+                loop->PostFor(self->requester_->asker(), [self] { self->GoOn(); });
+              });
 }
 
 bool ClientSession::TakeWaiting() {
@@ -183,7 +187,7 @@ bool ClientSession::TakeWaiting() {
 }
 
 void ClientSession::HandOver() {
-  if (batch_.empty() && points_.empty()) return;
+  if (batch_.empty() && points_.empty()) return connection_->Flush();  // The refusals.
   shared_->counters.requests.fetch_add(batch_.size() + points_.size(), std::memory_order_relaxed);
   connection_->Cork();
   if (!batch_.empty()) shared_->hooks.requests->OnRequests(batch_);

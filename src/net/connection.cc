@@ -218,6 +218,11 @@ asio::awaitable<void> Connection::ReadLoop() {
       // Not async_read_some, which begins with a receive that mostly finds nothing.
       std::tie(error) = co_await io_->socket.async_wait(Tcp::socket::wait_read, kAwait);
       if (error) break;
+      if (asker_ && IsInCrowd()) {
+        read_at_ = loop_->Now();
+        co_await WaitForOtherClients();
+        frame_began_at_ += loop_->Now() - read_at_;  // The wait was this side's.
+      }
       if (gave_up_buffer) room = frames_.Room();
       if (io_->tls == nullptr) {
         bytes = Receive(room.first(std::min(room.size(), kPieceBytes)), &error);
@@ -277,6 +282,13 @@ asio::awaitable<void> Connection::WaitUntilResumed() {
     const auto [cancelled] = co_await io_->resumed.async_wait(kAwait);
     static_cast<void>(cancelled);
   }
+}
+
+asio::awaitable<void> Connection::WaitForOtherClients() {
+  const auto enqueue = [this]<typename GoOn>(GoOn go_on) {
+    loop_->PostFor(*asker_, [go_on = std::make_shared<GoOn>(std::move(go_on))] { (*go_on)(); });
+  };
+  return asio::async_initiate<const asio::use_awaitable_t<>&, void()>(enqueue, asio::use_awaitable);
 }
 
 void Connection::Resume() {

@@ -148,6 +148,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void set_handshake_done();
   /// The other side is one of us: Options::memory, clients and stuck_max no longer hold for it.
   void set_trusted();
+  /// The other side is that client, as EventLoop::PostFor names it. Where there are many, it is
+  /// read and written in that client's turn [node.peers-first]. Before any other thread sends.
+  void set_client(const void* asker) { asker_ = asker; }
   /// From now on it carries heartbeats: small frames at a steady pace, whose sender misses their
   /// answers by himself. Their progress is looked at less often.
   void set_carries_heartbeats() { carries_heartbeats_ = true; }
@@ -248,6 +251,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Hands over the whole frames that are here. False: there is none; malformed input closes.
   bool Deliver();
   asio::awaitable<void> WaitUntilResumed();
+  /// Goes on inside a task of EventLoop::PostFor, so that what it does next counts for its slice.
+  asio::awaitable<void> WaitForOtherClients();
 
   /// Has `append()` add to the outbox, unless that is shut, and sees to it that it is written.
   template <typename Append>
@@ -310,6 +315,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool paused_ = false;
   bool handshake_done_ = false;
   bool trusted_ = false;
+  /// Of a client. Other threads read it, too.
+  std::optional<const void*> asker_;
   bool carries_heartbeats_ = false;
   /// A TLS handshake is under way: nothing else is written.
   bool securing_ = false;

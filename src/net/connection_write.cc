@@ -70,7 +70,8 @@ void Connection::WakeWriter() {
   if (writer_awake_) return;
   writer_awake_ = true;
   // With the lock held: once the outbox is shut, no other thread touches the loop through this.
-  loop_->DeferWrite([self = shared_from_this()] { self->Flush(); });
+  env::Task flush = [self = shared_from_this()] { self->Flush(); };
+  asker_ ? loop_->DeferWriteFor(*asker_, std::move(flush)) : loop_->DeferWrite(std::move(flush));
 }
 
 void Connection::WakeWriterAfter(EventLoop* sender) {

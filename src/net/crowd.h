@@ -1,4 +1,5 @@
-// A few connections keep their buffers for the next requests; many do not (decision 0087).
+// A few connections keep their buffers for the next requests, and are read at once; many do not
+// (decisions 0087 and 0089).
 #pragma once
 
 #include <atomic>

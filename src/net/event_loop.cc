@@ -123,6 +123,16 @@ void EventLoop::DeferWrite(env::Task write) {
   ScheduleEndOfTurn();
 }
 
+void EventLoop::DeferWriteFor(const void* asker, env::Task write) {
+  if (!on_thread()) {
+    return asio::post(context_, [this, asker, write = std::move(write)]() mutable {
+      DeferWriteFor(asker, std::move(write));
+    });
+  }
+  if (end_.writes.size() >= kWritesOfATurn) return PostFor(asker, std::move(write));
+  DeferWrite(std::move(write));
+}
+
 void EventLoop::PostAfterOthers(env::Task task) {
   if (end_.after_others.empty()) {
     end_.yields_left = kYields;

@@ -49,6 +49,9 @@ class EventLoop final : public env::Loop {
 
   /// Runs `write` at the end of the turn, after the deferred tasks. Thread-safe.
   void DeferWrite(env::Task write);
+  /// The same while the turn has fewer than kWritesOfATurn; else as PostFor [node.peers-first].
+  void DeferWriteFor(const void* asker, env::Task write);
+  static constexpr std::size_t kWritesOfATurn = 512;
 
   /// Lets the running task end, runs no other, and joins the thread. Again: nothing. Not on the
   /// loop.

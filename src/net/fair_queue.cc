@@ -27,19 +27,26 @@ void FairQueue::Wait(std::uint64_t client, env::Task go_on) {
 
 void FairQueue::PostRound() {
   if (std::exchange(round_posted_, true)) return;
-  loop_->Post([self = shared_from_this()] { self->RunRound(); });
+  loop_->Post([self = shared_from_this()] {
+    self->RunRound(self->accounts_.begin(), /*is_credited=*/false);
+  });
 }
 
-void FairQueue::RunRound() {
-  for (auto one = accounts_.begin(); one != accounts_.end();) {
-    Account& account = one->second;
-    account.taken -= std::min(account.taken, share_);
+void FairQueue::RunRound(Accounts::iterator next, bool is_credited) {
+  const MonotonicTime end = loop_->Now() + kSlice;
+  while (next != accounts_.end()) {
+    Account& account = next->second;
+    if (!std::exchange(is_credited, false)) account.taken -= std::min(account.taken, share_);
+    // A client that is alone by now takes nothing: all its connections go on.
     while (account.taken < share_ && !account.waiting.empty()) {
       const env::Task go_on = std::move(account.waiting.front());
       account.waiting.pop_front();
       go_on();
+      if (loop_->Now() < end) continue;
+      return loop_->PostFor(
+          this, [self = shared_from_this(), next] { self->RunRound(next, /*is_credited=*/true); });
     }
-    one = account.taken == 0 ? accounts_.erase(one) : std::next(one);
+    next = account.taken == 0 ? accounts_.erase(next) : std::next(next);
   }
   round_posted_ = false;
   if (!accounts_.empty()) PostRound();

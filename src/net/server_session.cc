@@ -244,6 +244,7 @@ void Unidentified::WelcomeClient(const LocalIdentity& local,
   auto session = MakeClientSession(shared_, connection, place_, *kind, std::move(who));
   WelcomeOf(local, proto::Hello::CLIENT).SendOn(connection.get());
   connection->set_handler(std::move(session));
+  connection->Flush();  // Not behind the client's other connections.
 }
 
 void Unidentified::TakePeer(const PeerHello& hello, const LocalIdentity& local) {

@@ -253,6 +253,26 @@ TEST(ALoop, GivesAskersAsMuchTimeAsItsOtherWork) {
   loop.Stop();
 }
 
+// [node.peers-first]
+TEST(ATurn, WritesToPeersBeforeMostOfACrowd) {
+  constexpr std::size_t kClients = 4 * EventLoop::kWritesOfATurn;
+  EventLoop loop;
+  std::atomic<std::size_t> clients = 0;
+  Mailbox<std::size_t> before_the_peer;
+  RunOn(&loop, [&] {
+    for (std::size_t i = 0; i < kClients; ++i) {
+      loop.DeferWriteFor(&clients, [&] {
+        std::this_thread::sleep_for(std::chrono::microseconds(20));
+        ++clients;
+      });
+    }
+    loop.DeferWrite([&] { before_the_peer.Put(clients); });
+  });
+  EXPECT_LT(before_the_peer.Next().value(), kClients / 2);
+  EXPECT_TRUE(Eventually([&] { return clients == kClients; }));
+  loop.Stop();
+}
+
 TEST(ATurn, EndsThoughATaskDefersItselfForEver) {
   EventLoop loop;
   Mailbox<bool> ran;

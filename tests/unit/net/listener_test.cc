@@ -24,8 +24,11 @@ using wire::FrameType;
 class HeldRequests final : public RequestHandler {
  public:
   void OnRequests(std::span<IncomingRequest> batch) override {
+    if (work) work();
     for (IncomingRequest& request : batch) held.Put(std::move(request));
   }
+  /// For each batch; may be empty.
+  std::function<void()> work;
   Mailbox<IncomingRequest> held;
 };
 
@@ -43,12 +46,14 @@ class OpenGate final : public PeerGate {
                      std::string_view message) override {
     EXPECT_TRUE(loop_->on_thread());
     EXPECT_EQ(admission, from.peer.node.value() * Admission{10});
+    has_heard = true;
     messages.Put(std::to_string(from.peer.node.value()) + ":" + std::string(message));
   }
   void OnPeerClosed(const PeerHello& from, Admission /*admission*/) override {
     EXPECT_TRUE(loop_->on_thread());
     closed.Put(from.peer.node.value());
   }
+  std::atomic<bool> has_heard = false;
   Mailbox<std::string> messages;
   Mailbox<std::uint32_t> closed;
 
@@ -93,6 +98,23 @@ class ListenerTest : public testing::Test {
     return MakePeerHello(
         {"local", {}, {NodeId(node), Incarnation{node, 1}, BootNumber(boot)}, false}, NodeId(1),
         env::Lane::kBulk, env::DialNumber(1));
+  }
+
+  /// Node 2 past its handshake.
+  std::unique_ptr<RawSocket> Peer() {
+    auto socket = std::make_unique<RawSocket>(listener_->port());
+    socket->WriteFrame(FrameType::kHello, 0, HelloOfNode(2));
+    FrameType type{};
+    std::uint64_t id = 0;
+    proto::HelloReply reply;
+    EXPECT_TRUE(socket->ReadFrame(&type, &id, &reply));
+    return socket;
+  }
+
+  static void Say(RawSocket* peer, std::string_view message) {
+    std::string frame;
+    wire::AppendFrame(&frame, FrameType::kPeer, 0, message);
+    peer->Write(frame);
   }
 
   static proto::Request RequestOfShard(std::uint32_t shard) {
@@ -898,19 +920,31 @@ TEST_F(ListenerTest, PeersMessagesReachTheControlLoopInOrderFromAnyLoop) {
 TEST_F(ListenerTest, APeerIsHeardWhileTheLoopThatAcceptedItHangs) {
   Open();
   const auto on_the_first_loop = Client();
-  RawSocket peer(listener_->port());
-  peer.WriteFrame(FrameType::kHello, 0, HelloOfNode(2));
-  FrameType type{};
-  std::uint64_t id = 0;
-  proto::HelloReply reply;
-  ASSERT_TRUE(peer.ReadFrame(&type, &id, &reply));
+  const auto peer = Peer();
   RunOn(&second_, [&] {
-    std::string frame;
-    wire::AppendFrame(&frame, FrameType::kPeer, 0, std::string_view("heard"));
-    peer.Write(frame);
+    Say(peer.get(), "heard");
     EXPECT_EQ(gate_.messages.Next(), "2:heard");
   });
   EXPECT_EQ(listener_->counters().open_connections, 2U);
+}
+
+// [node.peers-first]. The run: a heartbeat comes when each of many clients has just asked.
+TEST_F(ListenerTest, APeerDoesNotWaitForACrowd) {
+  std::atomic<std::size_t> before_the_peer = 0;
+  requests_.work = [&] {
+    if (!gate_.has_heard) ++before_the_peer;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  };
+  OpenOn({&first_});
+  const auto peer = Peer();
+  std::vector<std::unique_ptr<RawSocket>> clients;
+  while (clients.size() < 3 * kFewClients) clients.push_back(Client());
+  RunOn(&first_, [&] {
+    for (const auto& client : clients) Ask(client.get(), 1);
+    Say(peer.get(), "heard");
+  });
+  for (std::size_t i = 0; i < clients.size(); ++i) EXPECT_TRUE(requests_.held.Next());
+  EXPECT_LT(before_the_peer, kFewClients);
 }
 
 // Else the connection would arrive at a listener that is gone.
