@@ -3,6 +3,6 @@
 
 namespace ringfort {
 
-inline constexpr char kVersion[] = "0.11.1";
+inline constexpr char kVersion[] = "0.11.2";
 
 }  // namespace ringfort

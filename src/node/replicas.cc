@@ -116,9 +116,9 @@ void Replicas::TakeRecovery() {
   recovery_ = services_->log->TakeRecovery();
   if (!recovery_.suspect) return;
   services_->log_line(
-      "its log ends in a torn write, as it may after a crash, or its machine went down with "
-      "--durability=relaxed: until a replica has caught up, its vote counts only where all voters "
-      "agree (keep the other nodes running, or start them)");
+      "its log ends in a torn write, as it may after a crash, or its machine went down or a sync "
+      "failed with --durability=relaxed: until a replica has caught up, its vote counts only where "
+      "all voters agree (keep the other nodes running, or start them)");
 }
 
 void Replicas::Begin(const ring::ClusterMap& map) {

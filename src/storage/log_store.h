@@ -60,7 +60,8 @@ struct Recovery {
   /// The log ended in a torn write above the newest batch that is known to be synced: what was torn
   /// may have been acknowledged, so no shard's memory can be relied on [log.amnesia]. The store has
   /// then set `suspect` in every shard's hard state, durably, before it cleaned the torn end away.
-  /// The same where its machine went down while it was open with relaxed durability [log.relaxed].
+  /// The same where its machine went down, or a sync failed, while it was open with relaxed
+  /// durability [log.relaxed].
   bool suspect = false;
 };
 

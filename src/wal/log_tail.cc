@@ -111,7 +111,10 @@ Result<std::uint64_t> LogTail::Write(BatchBuilder* batch, bool sync) {
 
 Status LogTail::Sync() {
   if (all_synced()) return Status::Ok();
-  if (Status status = segment_->file.Sync(); !status.ok()) return status;
+  if (Status status = segment_->file.Sync(); !status.ok()) {
+    note_.OnFailedSync();
+    return status;
+  }
   synced_through_ = next_batch_ - 1;
   Note note = note_.note();
   note.synced_through = synced_through_;

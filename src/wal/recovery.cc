@@ -31,7 +31,12 @@ Status SettleLastSegment(Directory& directory, const std::vector<std::string>& n
   if (last == 0) return Status::Ok();
   Result<File> file = File::Open(directory.PathOf(SegmentName(last)), /*writable=*/true, disk);
   if (!file.ok()) return file.status();
-  if (Status status = file->Sync(); !status.ok()) return status;
+  if (Status status = file->Sync(); !status.ok()) {
+    // The kernel tells it only once: the next start would find all well.
+    Result<SyncedNote> note = SyncedNote::Open(directory, /*writable=*/true, disk);
+    if (note.ok()) note->OnFailedSync();
+    return status;
+  }
   file->DropCache();
   return directory.Sync();
 }

@@ -15,7 +15,10 @@ constexpr std::string_view kNoteMagicStart = "RFSYNCE";
 constexpr std::size_t kSlotBytes = 56;
 constexpr std::size_t kSlotStride = 4096;
 
-std::string EncodeSlot(const Note& note, std::uint64_t turn) {
+}  // namespace
+
+std::string EncodeNoteSlot(const NoteSlot& noted) {
+  const auto& [note, turn] = noted;
   std::string slot(kNoteMagic);
   AppendLittle(&slot, turn);
   AppendLittle(&slot, note.incarnation.high);
@@ -26,16 +29,11 @@ std::string EncodeSlot(const Note& note, std::uint64_t turn) {
   return slot;
 }
 
-struct Slot {
-  Note note;
-  std::uint64_t turn = 0;
-};
-
-std::optional<Slot> DecodeSlot(std::string_view bytes) {
-  if (!bytes.starts_with(kNoteMagic)) return std::nullopt;
+std::optional<NoteSlot> DecodeNoteSlot(std::string_view bytes) {
+  if (bytes.size() != kSlotBytes || !bytes.starts_with(kNoteMagic)) return std::nullopt;
   const char* at = bytes.data();
   if (LoadLittle<std::uint64_t>(at + 48) != Hash64(bytes.substr(0, 48))) return std::nullopt;
-  Slot slot;
+  NoteSlot slot;
   slot.turn = LoadLittle<std::uint64_t>(at + 8);
   slot.note.incarnation.high = LoadLittle<std::uint64_t>(at + 16);
   slot.note.incarnation.low = LoadLittle<std::uint64_t>(at + 24);
@@ -46,13 +44,11 @@ std::optional<Slot> DecodeSlot(std::string_view bytes) {
   return slot;
 }
 
-}  // namespace
-
 Result<SyncedNote> SyncedNote::Create(Directory& directory, const Note& note, Disk& disk) {
   const std::string temporary = std::string(kSyncedNoteName) + ".new";
   Result<File> file = File::Create(directory.PathOf(temporary), disk);
   if (!file.ok()) return file.status();
-  std::string contents = EncodeSlot(note, 0);
+  std::string contents = EncodeNoteSlot({note, 0});
   contents.resize(2 * kSlotStride);
   if (Status status = file->WriteAt(0, contents); !status.ok()) return status;
   if (Status status = file->Sync(); !status.ok()) return status;
@@ -68,7 +64,7 @@ Result<SyncedNote> SyncedNote::Open(Directory& directory, bool writable, Disk& d
   if (!file.ok()) return file.status();
   const Result<std::uint64_t> size = file->size_bytes();
   if (!size.ok()) return size.status();
-  std::optional<Slot> newest;
+  std::optional<NoteSlot> newest;
   bool newer = false;
   if (*size == 2 * kSlotStride) {
     for (std::uint64_t i = 0; i < 2; ++i) {
@@ -78,7 +74,7 @@ Result<SyncedNote> SyncedNote::Open(Directory& directory, bool writable, Disk& d
       const char format = bytes[kNoteMagicStart.size()];
       newer = newer || (std::string_view(bytes, sizeof(bytes)).starts_with(kNoteMagicStart) &&
                         format >= '2' && format <= '9');
-      const std::optional<Slot> slot = DecodeSlot(std::string_view(bytes, sizeof(bytes)));
+      const std::optional<NoteSlot> slot = DecodeNoteSlot(std::string_view(bytes, sizeof(bytes)));
       if (slot && (!newest || slot->turn > newest->turn)) newest = slot;
     }
   }
@@ -96,9 +92,15 @@ Result<SyncedNote> SyncedNote::Open(Directory& directory, bool writable, Disk& d
 Status SyncedNote::Write(const Note& note, bool sync) {
   ++turn_;
   const std::uint64_t offset = (turn_ & 1) * kSlotStride;
-  if (Status status = file_.WriteAt(offset, EncodeSlot(note, turn_)); !status.ok()) return status;
+  if (Status status = file_.WriteAt(offset, EncodeNoteSlot({note, turn_})); !status.ok())
+    return status;
   note_ = note;
   return sync ? file_.Sync() : Status::Ok();
+}
+
+void SyncedNote::OnFailedSync() {
+  if (note_.relaxed_in_boot == 0) return;
+  Write({note_.incarnation, note_.synced_through, /*torn=*/true}, /*sync=*/true).IgnoreError();
 }
 
 }  // namespace ringfort::wal

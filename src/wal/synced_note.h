@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "base/ids.h"
 #include "ringfort/status.h"
@@ -28,6 +30,16 @@ struct Note {
   bool operator==(const Note&) const = default;
 };
 
+/// A note as it stands in the file.
+struct NoteSlot {
+  Note note;
+  /// How many were written before it.
+  std::uint64_t turn = 0;
+};
+std::string EncodeNoteSlot(const NoteSlot& noted);
+/// None: the bytes are no slot of this format, or its checksum is wrong.
+std::optional<NoteSlot> DecodeNoteSlot(std::string_view bytes);
+
 /// Two slots of 64 bytes in pages of their own, written in turns: a note torn by a crash leaves the
 /// one before. Not thread-safe.
 class SyncedNote {
@@ -40,6 +52,9 @@ class SyncedNote {
   [[nodiscard]] const Note& note() const { return note_; }
   /// Writes the note; `sync` makes it last.
   Status Write(const Note& note, bool sync);
+  /// A sync of the log has failed, so the kernel may drop what it had. Of a relaxed log that was
+  /// acknowledged: it counts as torn from now on, if the disk still takes a note [log.relaxed].
+  void OnFailedSync();
 
  private:
   SyncedNote(File file, Note note, std::uint64_t turn)

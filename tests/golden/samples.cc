@@ -11,6 +11,7 @@
 #include "ringfort/peer.pb.h"
 #include "storage/encoding.h"
 #include "wal/format.h"
+#include "wal/synced_note.h"
 #include "wire/frame.h"
 
 namespace ringfort::golden {
@@ -1102,17 +1103,43 @@ std::vector<Sample> LogWait() {
   return samples;
 }
 
+/// The first two are as old as the log.
+std::vector<Sample> Notes() {
+  std::vector<Sample> samples;
+  const auto add = [&samples](const std::string& name, const wal::Note& note) {
+    samples.push_back(
+        {"wal/note/" + name, wal::EncodeNoteSlot({note, 5}), [note](std::string_view bytes) {
+           const std::optional<wal::NoteSlot> read = wal::DecodeNoteSlot(bytes);
+           if (!read || read->note != note) return Status(Code::kCorruption, "it is another note");
+           return Same(wal::EncodeNoteSlot(*read), bytes);
+         }});
+  };
+  add("whole", {.incarnation = {1, 2}, .synced_through = 9});
+  add("torn", {.incarnation = {1, 2}, .synced_through = 9, .torn = true});
+  add("relaxed", {.incarnation = {1, 2}, .synced_through = 9, .relaxed_in_boot = 0xb007});
+  return samples;
+}
+
 }  // namespace
 
 std::vector<Release> Releases() {
-  return {{"0.2.0", LevelOne()},           {"0.3.0", LevelTwo()},
-          {"0.4.0", LevelThree()},         {"0.5.0", LevelFour()},
-          {"0.6.0", LevelFive()},          {"0.6.1", HoldsTokensAndOperators()},
-          {"0.6.2", ProtectedByDefault()}, {"0.6.3", NewerMapsOnly()},
-          {"0.6.4", BoundedFinalize()},    {"0.7.0", BoundedOutcomes()},
-          {"0.8.0", SaltedSegments()},     {"0.9.0", Envelopes()},
-          {"0.9.1", ApplyBacklog()},       {"0.10.0", SessionGrace()},
-          {"0.11.0", BadDisks()},          {"0.11.1", LogWait()}};
+  return {{"0.2.0", LevelOne()},
+          {"0.3.0", LevelTwo()},
+          {"0.4.0", LevelThree()},
+          {"0.5.0", LevelFour()},
+          {"0.6.0", LevelFive()},
+          {"0.6.1", HoldsTokensAndOperators()},
+          {"0.6.2", ProtectedByDefault()},
+          {"0.6.3", NewerMapsOnly()},
+          {"0.6.4", BoundedFinalize()},
+          {"0.7.0", BoundedOutcomes()},
+          {"0.8.0", SaltedSegments()},
+          {"0.9.0", Envelopes()},
+          {"0.9.1", ApplyBacklog()},
+          {"0.10.0", SessionGrace()},
+          {"0.11.0", BadDisks()},
+          {"0.11.1", LogWait()},
+          {"0.11.2", Notes()}};
 }
 
 std::vector<Sample> LevelOne() {

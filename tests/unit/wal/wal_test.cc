@@ -432,6 +432,35 @@ TEST_F(WalTest, RelaxedKnowsThatItMayHaveForgotten) {
   }
 }
 
+// [log.relaxed]: the machine stays up, and its kernel drops what it could not write. A sync of the
+// log hears of that: its own, or that of the start after a kill.
+TEST_F(WalTest, RelaxedKnowsThatAFailedSyncMayHaveForgotten) {
+  for (const bool is_killed_before : {false, true}) {
+    wal_.reset();
+    std::filesystem::remove_all(dir_);
+    Open(Durability::kRelaxed);
+    ASSERT_TRUE(Append(1).ok());
+    ASSERT_TRUE(wal_->Sync().ok());
+    Image left = LoadImage(dir_);
+    ASSERT_TRUE(Append(2).ok());
+    const Image in_kernel = LoadImage(dir_);
+    if (is_killed_before) {
+      wal_.reset();
+      StoreImage(in_kernel, dir_);
+    }
+    disk_.sync_error = EIO;
+    EXPECT_FALSE(is_killed_before ? Wal::Open(SmallLog(dir_, &disk_)).ok() : wal_->Sync().ok());
+    wal_.reset();
+    disk_.sync_error = 0;
+    left.at("synced") = LoadImage(dir_).at("synced");
+    StoreImage(left, dir_);
+    Open(Durability::kRelaxed);
+    const storage::Recovery recovery = wal_->TakeRecovery();
+    EXPECT_EQ(recovery.shards.at(0).last, LogIndex(1));
+    EXPECT_TRUE(recovery.shards.at(0).hard_state.suspect) << is_killed_before;
+  }
+}
+
 // There releases up to 0.11.1 read whether the log was torn.
 TEST_F(WalTest, RelaxedNotesItsBootInTheSixthWord) {
   disk_.boot = 0x0807'0605'0403'0201;
