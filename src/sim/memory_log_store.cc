@@ -238,11 +238,12 @@ Duration MemoryLogStore::stalled_for() const {
 
 void MemoryLogStore::ForgetUnsynced(Unsynced fate) {
   // After a failed write nothing that followed it can be there.
-  if (fate == Unsynced::kKept && failure_.ok()) {
+  const bool is_kept = fate == Unsynced::kKept && failure_.ok();
+  if (is_kept) {
     if (in_flight_ != nullptr && !in_flight_->written) Apply(in_flight_.get());
     SyncWritten();
   }
-  if (fate == Unsynced::kTorn || (fate == Unsynced::kLost && options_.relaxed)) {
+  if (fate == Unsynced::kTorn || (!is_kept && options_.relaxed)) {
     torn_ = true;
     for (auto& [id, shard] : synced_) shard.hard_state.suspect = true;
   }
@@ -288,10 +289,21 @@ bool MemoryLogStore::HasSynced(ShardId shard, LogIndex index) const {
   return found != synced_.end() && index <= found->second.last();
 }
 
-const raft::Entry* MemoryLogStore::SyncedEntry(ShardId shard, LogIndex index) const {
-  const auto found = synced_.find(shard);
-  const StoredEntry* stored = found == synced_.end() ? nullptr : found->second.Find(index);
-  return stored == nullptr ? nullptr : &stored->entry;
+bool MemoryLogStore::HasStored(ShardId shard, LogIndex index) const {
+  const auto found = stored().find(shard);
+  return found != stored().end() && index <= found->second.last();
+}
+
+bool MemoryLogStore::MayHaveForgotten() const {
+  return (options_.relaxed && !failure_.ok()) || std::ranges::any_of(synced_, [](const auto& one) {
+           return one.second.hard_state.suspect && one.second.generation != storage::Generation();
+         });
+}
+
+const raft::Entry* MemoryLogStore::StoredEntryAt(ShardId shard, LogIndex index) const {
+  const auto found = stored().find(shard);
+  const StoredEntry* held = found == stored().end() ? nullptr : found->second.Find(index);
+  return held == nullptr ? nullptr : &held->entry;
 }
 
 std::vector<storage::LogUpdate> MemoryLogStore::SyncedEntries() const {

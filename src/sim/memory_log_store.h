@@ -59,6 +59,8 @@ class MemoryLogStore final : public storage::LogStore {
   /// The process or the machine stops. No `done` of before is called any more. Then TakeRecovery
   /// shows what the disk kept.
   void ForgetUnsynced(Unsynced fate);
+  /// Syncs what a relaxed log has answered, and leaves the writes in flight alone.
+  void SyncWritten();
   /// Every write from the one in flight on fails with this error.
   void FailWrites(Status failure);
   /// A new disk.
@@ -75,10 +77,15 @@ class MemoryLogStore final : public storage::LogStore {
   [[nodiscard]] std::optional<raft::HardState> SyncedHardState(ShardId shard) const;
   /// Whether the shard's log, as a crash would leave it, reaches up to there.
   [[nodiscard]] bool HasSynced(ShardId shard, LogIndex index) const;
+  /// Whether it may be acknowledged up to there: as HasSynced, but a relaxed log need only have
+  /// written it.
+  [[nodiscard]] bool HasStored(ShardId shard, LogIndex index) const;
+  /// Whether a replica on it is possibly amnesiac, or will be after the failed write.
+  [[nodiscard]] bool MayHaveForgotten() const;
   /// All entries as a crash would leave them, an update for each shard.
   [[nodiscard]] std::vector<storage::LogUpdate> SyncedEntries() const;
-  /// The entry as a crash would leave it; null when there is none, or it was cut away.
-  [[nodiscard]] const raft::Entry* SyncedEntry(ShardId shard, LogIndex index) const;
+  /// The entry, where HasStored; null when there is none, or it was cut away.
+  [[nodiscard]] const raft::Entry* StoredEntryAt(ShardId shard, LogIndex index) const;
   /// The term of a written entry, or of the base; none outside.
   [[nodiscard]] std::optional<Term> WrittenTerm(ShardId shard, LogIndex index) const;
   /// What the shard's written log stands on; null when there is none.
@@ -106,6 +113,8 @@ class MemoryLogStore final : public storage::LogStore {
     }
   };
   using Shards = std::map<ShardId, Shard>;
+  /// What may be acknowledged.
+  [[nodiscard]] const Shards& stored() const { return options_.relaxed ? seen_ : synced_; }
   using Cuts = std::map<ShardId, raft::LogBase>;
 
   /// One call of Append.
@@ -131,7 +140,6 @@ class MemoryLogStore final : public storage::LogStore {
   void FinishWrite();
   /// Takes the batch into what this process sees, and onto the disk if it is a synced one.
   void Apply(Batch* batch);
-  void SyncWritten();
   [[nodiscard]] std::size_t EntryBytesOf(ShardId shard) const;
   [[nodiscard]] bool NeedsSync(const Batch& batch) const;
   void ApplyTo(Shards* shards, const Batch& batch);

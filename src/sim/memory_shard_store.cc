@@ -71,10 +71,10 @@ Status TakenStatus() {
 class MemoryShardData : public storage::ShardData {
  public:
   /// Holds `flushed` already.
-  MemoryShardData(ShardId shard, Random random, ShardStoreWhims whims, const OnApply* on_apply,
+  MemoryShardData(ShardId shard, Random random, ShardStoreWhims whims, const ShardStoreHooks* hooks,
                   const std::atomic<bool>* stalled, RawMap flushed)
       : shard_(shard),
-        on_apply_(*on_apply),
+        hooks_(*hooks),
         stalled_(*stalled),
         random_(random),
         whims_(whims),
@@ -134,7 +134,7 @@ class MemoryShardData : public storage::ShardData {
     }
     applied_ = applied;
     if (state_ != nullptr) time_ = state_->Commit();
-    if (on_apply_) on_apply_(shard_, before, applied);
+    if (hooks_.on_apply) hooks_.on_apply(shard_, before, applied);
     if (Happens(whims_.flush_one_in)) FlushLocked();
     return {};
   }
@@ -269,6 +269,7 @@ class MemoryShardData : public storage::ShardData {
   }
 
   void FlushLocked() {
+    if (hooks_.before_flush) hooks_.before_flush();
     WriteLast();
     for (const Mutation& mutation : unflushed_) flushed_.Change(mutation);
     unflushed_.clear();
@@ -297,7 +298,7 @@ class MemoryShardData : public storage::ShardData {
   }
 
   const ShardId shard_;
-  const OnApply& on_apply_;
+  const ShardStoreHooks& hooks_;
   const std::atomic<bool>& stalled_;
   mutable std::mutex mutex_;
   mutable Random random_;  // Guarded by mutex_, as all below.
@@ -338,7 +339,7 @@ Status MemoryShardStore::Create(const std::vector<Name>& names) {
   for (const Name& name : names) {
     if (data_.contains(name)) continue;
     data_.emplace(name, std::make_shared<MemoryShardData>(name.shard, random_.Fork(), whims_,
-                                                          &on_apply_, &stalled_, RawMap()));
+                                                          &hooks_, &stalled_, RawMap()));
   }
   return {};
 }
@@ -427,8 +428,8 @@ Result<std::unique_ptr<storage::Import>> MemoryShardStore::BeginImport(
 Status MemoryShardStore::Adopt(Name name, RawMap map) {
   const std::lock_guard lock(mutex_);
   if (data_.contains(name)) return TakenStatus();
-  data_.emplace(name, std::make_shared<MemoryShardData>(name.shard, random_.Fork(), whims_,
-                                                        &on_apply_, &stalled_, std::move(map)));
+  data_.emplace(name, std::make_shared<MemoryShardData>(name.shard, random_.Fork(), whims_, &hooks_,
+                                                        &stalled_, std::move(map)));
   return {};
 }
 

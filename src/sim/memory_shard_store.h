@@ -27,8 +27,13 @@ struct ShardStoreWhims {
   ShardTime next_end = {};            ///< No whim: what ShardData::next_end says.
 };
 
-/// For who watches: the applied mark of a shard moves, from one to the other.
-using OnApply = std::function<void(ShardId, storage::Applied before, storage::Applied now)>;
+/// Each may be empty. They are called with the shard's lock.
+struct ShardStoreHooks {
+  /// For who watches: the applied mark of a shard moves, from one to the other.
+  std::function<void(ShardId, storage::Applied before, storage::Applied now)> on_apply = nullptr;
+  /// As rocks::Options::before_flush.
+  std::function<void()> before_flush = nullptr;
+};
 
 class MemoryShardData;
 
@@ -36,8 +41,8 @@ class MemoryShardData;
 class MemoryShardStore : public storage::ShardStore {
  public:
   MemoryShardStore() = default;
-  MemoryShardStore(std::uint64_t seed, ShardStoreWhims whims, OnApply on_apply = nullptr)
-      : random_(seed), whims_(whims), on_apply_(std::move(on_apply)) {}
+  MemoryShardStore(std::uint64_t seed, ShardStoreWhims whims, ShardStoreHooks hooks = {})
+      : random_(seed), whims_(whims), hooks_(std::move(hooks)) {}
   ~MemoryShardStore() override;
 
   [[nodiscard]] std::vector<Name> List() const override;
@@ -86,7 +91,7 @@ class MemoryShardStore : public storage::ShardStore {
   mutable std::mutex mutex_;
   Random random_{0};  // Guarded by mutex_.
   const ShardStoreWhims whims_{};
-  const OnApply on_apply_{};
+  const ShardStoreHooks hooks_{};
   std::atomic<bool> closing_{false};
   std::atomic<bool> stalled_{false};
   std::map<Name, std::shared_ptr<MemoryShardData>> data_;   // Guarded by mutex_.

@@ -32,7 +32,7 @@ void SaidIsStored::OnMessage(NodeId from, const proto::RaftMessage& message) {
     complain_(kSaidIsStored, whose + " grants a vote that is not on its disk");
   }
   const LogIndex match(message.append_reply().match());
-  if (acknowledges && !log.HasSynced(shard, match)) {
+  if (acknowledges && !log.HasStored(shard, match)) {
     complain_(kSaidIsStored, whose + " acknowledges " + Text(match) + ", which is not on its disk");
   }
 }

@@ -10,7 +10,7 @@ void StateMachineSafety::OnApplied(NodeId node, ShardId shard, storage::Applied 
   if (now.index.value() - before.index.value() >= raft::kIndexLeap) return;
   const MemoryLogStore& log = log_of_(node);
   for (LogIndex index = before.index + 1; index <= now.index; ++index) {
-    const raft::Entry* entry = log.SyncedEntry(shard, index);
+    const raft::Entry* entry = log.StoredEntryAt(shard, index);
     if (entry == nullptr) {
       complain_("state machine safety", Text(node) + " applies " + Text(index) + " of " +
                                             Text(shard) + ", which is not on its disk");

@@ -79,6 +79,21 @@ TEST_P(HostilePeersTest, HarmNobodyElse) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HostilePeersTest, testing::Range<std::uint64_t>(1, 9));
 
+class RelaxedClusterTest : public ClusterTest {};
+
+// [log.relaxed]
+TEST_P(RelaxedClusterTest, LosesNothingWhileOneNodeAtATimeForgets) {
+  WorldOptions options = Options(GetParam());
+  options.relaxed = true;
+  options.spares = GetParam() > 2 ? 2 : 0;
+  std::cout << "again: " << RepeatCommand(options) << std::endl;
+  const Outcome outcome = RunWorld(options);
+  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
+  EXPECT_GT(outcome.writes, 500U);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RelaxedClusterTest, testing::Range<std::uint64_t>(1, 5));
+
 // The short run that fuzzers take.
 constexpr std::uint32_t kHearingNodes = 3;
 

@@ -18,7 +18,8 @@ void World::DegradedPhase() {
     ProveEveryShard();
     AwaitEqualReplicas();  // Who still waits for a snapshot would be one more fault.
   }
-  if (options_.nodes >= 3) ProveSlowDisk();
+  // A slow disk is found by its syncs, and a relaxed log has too few (decision 0088).
+  if (options_.nodes >= 3 && !options_.relaxed) ProveSlowDisk();
 }
 
 // [liveness.slow-disk]

@@ -15,7 +15,7 @@ using namespace std::chrono_literals;  // NOLINT: durations
 
 Faults::Faults(Events* events, Network* network, std::vector<std::unique_ptr<SimulatedNode>>* nodes,
                std::vector<std::uint32_t> ends, std::function<bool()> whole,
-               std::optional<Duration> repair_after, Random random)
+               std::optional<Duration> repair_after, bool may_wipe, Random random)
     : events_(events),
       network_(network),
       nodes_(nodes),
@@ -28,7 +28,7 @@ Faults::Faults(Events* events, Network* network, std::vector<std::unique_ptr<Sim
       damages_(!copy_random_.OneIn(3)),
       pause_max_(Between(random_, 300ms, 3s)),
       whole_(std::move(whole)),
-      wipes_(nodes->size() >= 3 && random_.OneIn(3)),
+      wipes_(nodes->size() >= 3 && random_.OneIn(3) && may_wipe),
       repair_after_(repair_after) {}
 
 void Faults::Start() {
@@ -105,7 +105,7 @@ bool Faults::HasWholeWithout(const SimulatedNode& without, ShardId shard) const 
       const auto members = other->log().WrittenMembers(shard, LogIndex(UINT64_MAX));
       const raft::LogBase& base = *other->log().WrittenBase(shard);
       // An entry of another term there was never committed.
-      const raft::Entry* there = log.SyncedEntry(shard, base.index);
+      const raft::Entry* there = log.StoredEntryAt(shard, base.index);
       return raft::IsVoter(members.back(), state->self) && log.HasSynced(shard, base.index) &&
              (there == nullptr || there->term == base.term);
     });

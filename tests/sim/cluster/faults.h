@@ -17,10 +17,10 @@ namespace ringfort::sim {
 class Faults {
  public:
   /// `ends` are all that may be cut off: nodes first, then clients. With `repair_after`, some nodes
-  /// are away for longer than that.
+  /// are away for longer than that. Without `may_wipe`, no directory is lost.
   Faults(Events* events, Network* network, std::vector<std::unique_ptr<SimulatedNode>>* nodes,
          std::vector<std::uint32_t> ends, std::function<bool()> whole,
-         std::optional<Duration> repair_after, Random random);
+         std::optional<Duration> repair_after, bool may_wipe, Random random);
 
   void Start();
   /// Instead: only the fault of this name, which is one of Names(), again and again, and time to

@@ -38,6 +38,8 @@ DEFINE_bool(
     hostile, false,
     "one node is faulty and lies, and so do strangers who pose as nodes; nobody else may come "
     "to harm (src/decisions/0021)");
+DEFINE_bool(relaxed, false,
+            "nodes run with --durability=relaxed; one at a time loses what it has not synced");
 DEFINE_string(only, "",
               "only this fault happens, again and again, such as kill or betray (a wrong name "
               "gives the list)");
@@ -180,6 +182,7 @@ class Runs {
     options.spares = spares_[number % spares_.size()];
     options.safety_phase = std::chrono::seconds(FLAGS_seconds);
     options.hostile = FLAGS_hostile;
+    options.relaxed = FLAGS_relaxed;
     options.only = FLAGS_only;
     options.stop_at_first = FLAGS_stop;
     options.trace = FLAGS_trace;

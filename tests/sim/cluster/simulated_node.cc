@@ -46,7 +46,7 @@ SimulatedNode::Running::Running(Events* events, Network* network, const Drifting
 
 SimulatedNode::SimulatedNode(Events* events, Network* network, node::NodeOptions options,
                              ring::ClusterConfig config, NodeId id, Random random,
-                             Complain complain, Watch* watch)
+                             Complain complain, Watch* watch, std::function<bool()> may_forget)
     : events_(events),
       network_(network),
       options_(options),
@@ -58,11 +58,12 @@ SimulatedNode::SimulatedNode(Events* events, Network* network, node::NodeOptions
       secrets_(Random(life_random_).Fork()),
       complain_(std::move(complain)),
       watch_(watch),
+      may_forget_(std::move(may_forget)),
       clock_(AnyClock(events, random_)),
       wall_(events),
       write_least_(100us),
       write_most_(2ms),
-      log_({.relaxed = false,
+      log_({.relaxed = is_relaxed(),
             .when_written =
                 [this](env::Task task) {
                   events_->After(Between(random_, write_least_, write_most_), process(), "disk",
@@ -73,11 +74,17 @@ SimulatedNode::SimulatedNode(Events* events, Network* network, node::NodeOptions
                 [this](const storage::LogUpdate& update, bool synced) {
                   CheckUnderstands(update);
                   watch_->OnLog(id_, update, synced);
+                  // It counts towards a commit from now on.
+                  if (!synced && is_relaxed() && !update.IsAlwaysSynced() &&
+                      log_.SyncedHardState(update.shard)) {
+                    watch_->OnLog(id_, update, /*synced=*/true);
+                  }
                 }}),
-      shards_(random_.Next(), kWhims,
-              [this](ShardId shard, storage::Applied before, storage::Applied now) {
-                watch_->OnApplied(id_, shard, before, now);
-              }) {
+      shards_(
+          random_.Next(), kWhims,
+          {.on_apply = [this](ShardId shard, storage::Applied before,
+                              storage::Applied now) { watch_->OnApplied(id_, shard, before, now); },
+           .before_flush = [this] { log_.SyncWritten(); }}) {
   DrawIdentity();
 }
 
@@ -299,7 +306,7 @@ void SimulatedNode::FlushAndCut(const std::vector<node::LogCut>& cuts) {
 }
 
 void SimulatedNode::FailDisk() {
-  if (!running()) return;
+  if (!running() || !MayLoseUnsynced()) return;
   disk_fails_ = true;
   events_->trace.Say(events_->now(), id_.value(), [] { return "has a disk that fails"; });
   log_.FailWrites(Status(Code::kInternal, "the simulated disk failed (it will be replaced)"));
@@ -400,6 +407,7 @@ void SimulatedNode::JumpWall(Duration by) {
 }
 
 void SimulatedNode::Kill(Unsynced fate) {
+  if (!MayLoseUnsynced()) fate = Unsynced::kKept;
   events_->trace.Say(events_->now(), id_.value(), [&] {
     return std::string("is killed; unsynced writes are ") + (fate == Unsynced::kLost   ? "lost"
                                                              : fate == Unsynced::kKept ? "kept"

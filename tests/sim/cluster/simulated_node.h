@@ -31,10 +31,11 @@ inline constexpr std::string_view kHonesty = "honest peers are believed";
 class SimulatedNode {
  public:
   /// `complain` is told what is wrong with the node and no fault explains; `watch` sees its
-  /// services.
+  /// services. With `may_forget` its log is relaxed, and loses unsynced writes only while that
+  /// holds.
   SimulatedNode(Events* events, Network* network, node::NodeOptions options,
                 ring::ClusterConfig config, NodeId id, Random random, Complain complain,
-                Watch* watch);
+                Watch* watch, std::function<bool()> may_forget);
   ~SimulatedNode();
 
   /// Of a node that the config does not name: nothing before it has joined.
@@ -135,6 +136,8 @@ class SimulatedNode {
     std::string identity;
   };
   node::NodeServices Services();
+  [[nodiscard]] bool is_relaxed() const { return may_forget_ != nullptr; }
+  [[nodiscard]] bool MayLoseUnsynced() const { return !is_relaxed() || may_forget_(); }
   [[nodiscard]] bool Counts(storage::ShardStore::Name name) const;
   [[nodiscard]] bool IsUnexplained(const std::string& line) const;
   /// An empty directory has drawn its incarnation.
@@ -164,6 +167,7 @@ class SimulatedNode {
   storage::DiskRoom room_ = storage::DiskRoom::kEnough;
   const Complain complain_;
   Watch* const watch_;
+  const std::function<bool()> may_forget_;
   const DriftingClock clock_;
   /// By clock_. kForever: never.
   MonotonicTime killed_at_ = kForever;

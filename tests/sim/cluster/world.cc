@@ -66,6 +66,7 @@ std::string RepeatCommand(const WorldOptions& options) {
              std::chrono::duration_cast<std::chrono::seconds>(options.safety_phase).count()) +
          " --nodes=" + std::to_string(options.nodes) +
          " --spares=" + std::to_string(options.spares) + (options.hostile ? " --hostile" : "") +
+         (options.relaxed ? " --relaxed" : "") +
          (options.only.empty() ? "" : " --only=" + options.only) + " --trace";
 }
 
@@ -91,7 +92,8 @@ World::World(const WorldOptions& options)
   MakeClients(&ends);
   faults_ = std::make_unique<Faults>(
       &events_, &network_, &nodes_, ends, [this] { return Whole(); },
-      options_.spares > 0 ? std::optional(kRepairAfter) : std::nullopt, random_.Fork());
+      options_.spares > 0 ? std::optional(kRepairAfter) : std::nullopt,
+      /*may_wipe=*/!options_.relaxed, random_.Fork());
   if (options_.spares > 0) {
     operator_ = std::make_unique<Operator>(&events_, &nodes_, options_.shards, random_.Fork());
   }
@@ -122,10 +124,12 @@ void World::MakeNodes(std::vector<std::uint32_t>* ends) {
   const node::NodeOptions node_options = NodeOptionsOf(random_);
   const ring::ClusterConfig config = ConfigOf(options_);
   for (std::uint32_t id = 1; id <= options_.nodes + options_.spares; ++id) {
+    std::function<bool()> may_forget;
+    if (options_.relaxed) may_forget = [this, id] { return MayForget(NodeId(id)); };
     nodes_.push_back(std::make_unique<SimulatedNode>(
         &events_, &network_, node_options, config, NodeId(id), random_.Fork(),
         [this](std::string_view checker, const std::string& what) { Complain(checker, what); },
-        &watch_));
+        &watch_, std::move(may_forget)));
     ends->push_back(id);
   }
 }
@@ -351,6 +355,12 @@ bool World::Whole() const {
     if (!wanted || voters != *wanted) return false;
   }
   return true;
+}
+
+bool World::MayForget(NodeId node) const {
+  return std::ranges::none_of(nodes_, [node](const auto& other) {
+    return other->id() != node && other->log().MayHaveForgotten();
+  });
 }
 
 bool World::ReplicasEqual() const {

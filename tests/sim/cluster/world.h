@@ -36,6 +36,8 @@ struct WorldOptions {
   Duration safety_phase = std::chrono::seconds(20);
   /// Peers lie, too (hostile_peers.h).
   bool hostile = false;
+  /// Nodes run with --durability=relaxed. One at a time loses what it has not synced [log.relaxed].
+  bool relaxed = false;
   /// Only this fault happens, one of Faults::Names(); empty: all.
   std::string only = {};
   /// At the end, faults of disks last, and the cluster has to serve in spite of them.
@@ -121,6 +123,8 @@ class World {
   void WriteEverywhere();
   /// All nodes of the cluster run, and every shard has all of its voters and no other replica.
   [[nodiscard]] bool Whole() const;
+  /// No other node may have forgotten something: then what this one forgets is not lost.
+  [[nodiscard]] bool MayForget(NodeId node) const;
   [[nodiscard]] bool ReplicasEqual() const;
   [[nodiscard]] bool KnownDamageIsRepaired() const;
   /// Where all replicas stand, into the trace.
