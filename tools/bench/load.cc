@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <condition_variable>
 #include <cstring>
 #include <memory>
@@ -59,7 +60,7 @@ void FillValue(std::uint64_t key, std::string* value) {
 
 /// It may be longer than this run would write it.
 bool IsValueOf(std::uint64_t key, std::string_view value, const LoadOptions& options) {
-  if (value.size() < options.value_bytes) return false;
+  if (value.size() < ValueBytesOf(key, options)) return false;
   std::string expected(
       key % kKeysPerWholeCheck == 0 ? value.size() : std::min(sizeof(key), value.size()), '\0');
   FillValue(key, &expected);
@@ -208,7 +209,7 @@ class Lane {
   /// Good until this thread asks again.
   std::string_view ValueOf(std::uint64_t key) const {
     thread_local std::string value;
-    value.resize(options_.value_bytes);
+    value.resize(ValueBytesOf(key, options_));
     FillValue(key, &value);
     return value;
   }
@@ -336,14 +337,30 @@ void LoadResult::Add(const LoadResult& other) {
   not_begun += other.not_begun;
 }
 
+std::size_t ValueBytesOf(std::uint64_t key, const LoadOptions& options) {
+  if (options.value_bytes_max <= options.value_bytes) return options.value_bytes;
+  constexpr std::uint64_t kSteps = std::uint64_t{1} << 32;
+  const std::uint64_t drawn = options.value_bytes * kSteps / (1 + Random(~key).Below(kSteps));
+  return std::min<std::uint64_t>(drawn, options.value_bytes_max);
+}
+
+std::size_t MeanValueBytes(const LoadOptions& options) {
+  if (options.value_bytes == 0 || options.value_bytes_max <= options.value_bytes) {
+    return options.value_bytes;
+  }
+  const auto least = static_cast<double>(options.value_bytes);
+  const auto most = static_cast<double>(options.value_bytes_max);
+  return static_cast<std::size_t>(least * (1 + std::log(most / least)));
+}
+
 Status LoadKeys(Client& client, const LoadOptions& options,
                 const std::function<void(std::uint64_t)>& on_progress) {
-  const std::uint64_t at_once = LoadAtOnce(options.value_bytes);
+  const std::uint64_t at_once = LoadAtOnce(MeanValueBytes(options));
   for (std::uint64_t key = 0; key < options.keys;) {
     std::vector<Entry> entries;
     for (; entries.size() < at_once && key < options.keys; ++key) {
       entries.push_back(
-          {KeyOf(options, key), std::string(options.value_bytes, '\0'), options.put.ttl});
+          {KeyOf(options, key), std::string(ValueBytesOf(key, options), '\0'), options.put.ttl});
       FillValue(key, &entries.back().value);
     }
     for (const Result<Version>& written :

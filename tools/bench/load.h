@@ -48,6 +48,8 @@ struct LoadOptions {
   std::size_t key_bytes = 0;
   /// Each value begins with a stamp of its key, of at most 8 bytes.
   std::size_t value_bytes = 0;
+  /// Above value_bytes: values have a size between the two, by their key (ValueBytesOf).
+  std::size_t value_bytes_max = 0;
   std::chrono::milliseconds warmup{0};
   std::chrono::milliseconds duration{0};
   /// The figures are also taken for each interval by itself; zero: only for all together.
@@ -75,6 +77,13 @@ struct LoadResult {
 
   void Add(const LoadResult& other);
 };
+
+/// The size of that key's value. Where sizes vary, one value in n has n times value_bytes or more:
+/// a Pareto distribution of shape 1, cut at value_bytes_max. Values of real stores have such a tail
+/// (Atikoglu et al., Workload Analysis of a Large-Scale Key-Value Store, 2012, section 5).
+std::size_t ValueBytesOf(std::uint64_t key, const LoadOptions& options);
+/// Of all keys, as that distribution expects it.
+std::size_t MeanValueBytes(const LoadOptions& options);
 
 /// How many values of that size LoadKeys sends at once. What a cluster takes is bounded by bytes
 /// too.

@@ -64,6 +64,8 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
   options.keys = line.Number("keys");
   if (line.Has("prefix")) options.prefix = line.Text("prefix");
   options.value_bytes = line.Number("value_bytes");
+  options.value_bytes_max =
+      line.Has("value_bytes_max") ? line.Number("value_bytes_max") : options.value_bytes;
   options.warmup = line.Duration("warmup");
   options.duration = line.Duration("seconds");
   options.interval = line.Has("interval") ? line.Duration("interval") : kProgressInterval;
@@ -108,6 +110,7 @@ void PrintJson(const cli::CommandLine& line, const LoadOptions& options, const L
       {"mode", line.command()},       {"outstanding", options.outstanding},
       {"blocking", options.blocking}, {"clients", options.clients},
       {"keys", options.keys},         {"value_bytes", options.value_bytes}};
+  if (line.Has("value_bytes_max")) json["value_bytes_max"] = options.value_bytes_max;
   if (line.command() == "ycsb") json["workload"] = line.Text("workload");
   json["distribution"] =
       kDistributionNames[static_cast<std::size_t>(options.workload.distribution)];
@@ -156,8 +159,12 @@ std::string TitleOf(const cli::CommandLine& line, const LoadOptions& options) {
       options.rate > 0 ? cli::CountText(line.Number("rate")) + " requests/s begun, "
                        : std::to_string(options.outstanding) +
                              (options.blocking ? " outstanding, blocking, " : " outstanding, ");
+  const std::string values = options.value_bytes_max > options.value_bytes
+                                 ? "values of " + std::to_string(options.value_bytes) + " to " +
+                                       std::to_string(options.value_bytes_max) + " bytes"
+                                 : std::to_string(options.value_bytes) + "-byte values";
   return line.command() + (line.command() == "ycsb" ? " " + line.Text("workload") : "") + ", " +
-         pace + std::to_string(options.value_bytes) + "-byte values";
+         pace + values;
 }
 
 void PrintText(const std::string& title, const LoadResult& result, const ProcessorTimes& cost) {
@@ -184,10 +191,10 @@ void PrintText(const std::string& title, const LoadResult& result, const Process
 Status LoadPhase(Client& client, const LoadOptions& options, bool as_json,
                  ctl::Terminal& terminal) {
   ctl::Progress progress(terminal);
-  ctl::ProgressState state{.total_bytes = options.keys * options.value_bytes};
+  ctl::ProgressState state{.total_bytes = options.keys * MeanValueBytes(options)};
   const Status loaded = LoadKeys(client, options, [&](std::uint64_t keys) {
     state.entries = keys;
-    state.bytes = keys * options.value_bytes;
+    state.bytes = keys * MeanValueBytes(options);
     progress.Show(state);
   });
   progress.Clear();
@@ -242,7 +249,7 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
   if (result.wrong > 0) {
     return {Code::kCorruption, cli::CountText(result.wrong) +
                                    " reads did not find what a load writes under their key (run "
-                                   "--phase=load first, with the same --value_bytes; "
+                                   "--phase=load first, with the same sizes of values; "
                                    "if nobody else writes these keys, run ringfortctl verify)"};
   }
   if (result.latencies.count() > 0) return Status::Ok();
@@ -256,8 +263,16 @@ Status RunPhases(const cli::CommandLine& line) {
     return {Code::kInvalidArgument, "without --rate, at most " + cli::CountText(kClosedLoopMax) +
                                         " requests are outstanding (lower --outstanding)"};
   }
+  if (options.value_bytes_max < options.value_bytes) {
+    return {Code::kInvalidArgument, "--value_bytes_max is below --value_bytes (raise it)"};
+  }
+  if (options.value_bytes == 0 && options.value_bytes_max > 0) {
+    return {Code::kInvalidArgument,
+            "sizes that vary are multiples of --value_bytes, which is 0 (raise it)"};
+  }
   if (options.rate == 0 &&
-      options.outstanding * (options.key_bytes + options.value_bytes + 64) > kOutstandingBytesMax) {
+      options.outstanding * (options.key_bytes + MeanValueBytes(options) + 64) >
+          kOutstandingBytesMax) {
     return {Code::kInvalidArgument,
             "--outstanding times --value_bytes is over 128 MiB (lower one of them)"};
   }

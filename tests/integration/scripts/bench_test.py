@@ -65,6 +65,11 @@ class TimedTest(unittest.TestCase):
             for workload in "ef":
                 ran = cluster.Bench("ycsb", f"--workload={workload}", *SHORT, "--blocking", "--clients=2")
                 self.assertEqual((ran["workload"], ran["distribution"], ran["errors"], len(ran["kinds"])), (workload, "zipfian", {}, 2))
+            ran = cluster.Bench("mixed", *SHORT, "--prefix=sizes/", "--value_bytes_max=100000")
+            self.assertEqual((ran["value_bytes_max"], ran["errors"], ran["values_wrong"]), (100_000, {}, 0))
+            self.assertFails(cluster, "did not find what a load writes", "get", "--phase=run", "--value_bytes_max=100000")
+            self.assertFails(cluster, "is below --value_bytes", "put", "--value_bytes_max=99")
+            self.assertFails(cluster, "which is 0", "put", "--value_bytes=0", "--value_bytes_max=99")
             self.assertFails(cluster, "leave out --blocking or --rate", "put", "--blocking", "--rate=1")
             self.assertFails(cluster, "at most 65,536 requests", "get", "--value_bytes=8", "--outstanding=65537")
             self.assertFails(cluster, "at most 4,096 threads", "put", "--blocking", "--outstanding=4097")
