@@ -246,12 +246,7 @@ Operation ViewOf(const proto::Operation& from) {
 }
 
 [[gnu::flatten]] SharedBytes EncodeProtobuf(const Command& command) {
-  FieldWriter<CountingSink> counter;
-  WriteFields(command, counter);
-  return SharedBytes::Filled(counter.sink.bytes(), [&](char* begin) {
-    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
-    WriteFields(command, writer);
-  });
+  return SharedBytes(EncodeAsRope([&command](auto& out) { WriteFields(command, out); }).Join());
 }
 
 [[gnu::flatten]] bool DecodeProtobuf(std::string_view bytes, Command* command) {

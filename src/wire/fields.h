@@ -52,7 +52,7 @@ class CountingSink {
   void Append(std::string_view bytes) { bytes_ += bytes.size(); }
   void Append(const SharedBytes& bytes) {
     bytes_ += bytes.size();
-    if (bytes.size() >= kSharedBytesMin) shared_bytes_ += bytes.size();
+    if (bytes.size() >= kSharedBytesMin) shares_ = true;
   }
   /// Of a message within another: `write` gives its fields to this sink.
   void Nested(const auto& write) {
@@ -64,45 +64,69 @@ class CountingSink {
   }
 
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  [[nodiscard]] std::size_t shared_bytes() const { return shared_bytes_; }
+  [[nodiscard]] bool shares() const { return shares_; }
   /// Of the nested messages, in the order in which they began.
   [[nodiscard]] const std::size_t* lengths() const { return lengths_.data(); }
 
  private:
   boost::container::small_vector<std::size_t, 64> lengths_;
   std::size_t bytes_ = 0;
-  std::size_t shared_bytes_ = 0;
+  bool shares_ = false;
 };
 
-/// Writes into memory that has room for what was counted, less what is shared.
-class MemorySink {
+/// Appends to a string. Short fields are gathered first, since an append is a call. Long ones go
+/// straight there: to make room ahead would fill it with zeros.
+class StringSink {
  public:
-  /// It is given the same as `counted` was, which outlives it. `rope` gets what is shared, behind
-  /// all that was written before it. Null: nothing is.
-  MemorySink(const CountingSink& counted, char* begin, ByteRope* rope = nullptr)
-      : next_length_(counted.lengths()), begin_(begin), next_(begin), rope_(rope) {}
+  /// It is given the same as `counted` was, which outlives it. With a `rope`, `out` is its end, and
+  /// it gets what is shared. Without one, nothing is.
+  StringSink(const CountingSink& counted, std::string* out, ByteRope* rope = nullptr)
+      : next_length_(counted.lengths()), out_(out), rope_(rope) {}
+  StringSink(const StringSink&) = delete;
+  StringSink& operator=(const StringSink&) = delete;
 
-  void Varint(std::uint64_t value) { next_ += protozero::add_varint_to_buffer(next_, value); }
-  void Append(std::string_view bytes) { next_ = CopyInPieces(bytes, next_); }
+  void Varint(std::uint64_t value) {
+    MakeRoom();
+    next_ += protozero::add_varint_to_buffer(next_, value);
+  }
+  void Append(std::string_view bytes) {
+    if (bytes.size() > kShortBytesMax) {
+      Flush();
+      return AppendInPieces(bytes, out_);
+    }
+    MakeRoom();
+    next_ += bytes.copy(next_, bytes.size());
+  }
   void Append(const SharedBytes& bytes) {
     if (bytes.size() < kSharedBytesMin) return Append(bytes.view());
-    rope_->end()->append(begin_, next_);
+    Flush();
     rope_->Append(bytes);
-    next_ = begin_;
+    out_ = rope_->end();
   }
   void Nested(const auto& write) {
     Varint(*next_length_++);
     write();
   }
-
-  /// Written since the last bytes that were shared.
-  [[nodiscard]] std::size_t bytes() const { return static_cast<std::size_t>(next_ - begin_); }
+  /// Appends what is gathered. To be called at the end.
+  [[gnu::noinline]] void Flush() {
+    out_->append(gathered_, static_cast<std::size_t>(next_ - gathered_));
+    next_ = gathered_;
+  }
 
  private:
+  static constexpr std::size_t kShortBytesMax = 256;
+  static constexpr std::size_t kGatheredBytesMax = 3 * kShortBytesMax;
+
+  /// For one short field.
+  void MakeRoom() {
+    if (next_ > gathered_ + (kGatheredBytesMax - kShortBytesMax)) Flush();
+  }
+
   const std::size_t* next_length_;
-  char* begin_;
-  char* next_;
-  ByteRope* rope_;
+  std::string* out_;
+  ByteRope* const rope_;
+  char gathered_[kGatheredBytesMax];
+  char* next_ = gathered_;
 };
 
 /// Writes fields as proto3 does: zero and empty ones are left out, unless they are `optional`.
@@ -145,12 +169,11 @@ struct FieldWriter {
 ByteRope EncodeAsRope(const auto& write) {
   FieldWriter<CountingSink> counter;
   write(counter);
-  std::string own(counter.sink.bytes() - counter.sink.shared_bytes(), '\0');
   ByteRope rope;
-  FieldWriter<MemorySink> writer{MemorySink(counter.sink, own.data(), &rope)};
+  if (!counter.sink.shares()) rope.end()->reserve(counter.sink.bytes());
+  FieldWriter<StringSink> writer{StringSink(counter.sink, rope.end(), &rope)};
   write(writer);
-  own.resize(writer.sink.bytes());
-  *rope.end() = std::move(own);
+  writer.sink.Flush();
   return rope;
 }
 

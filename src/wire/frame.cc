@@ -50,6 +50,22 @@ std::string_view GuessSpeaker(std::string_view bytes) {
   return "; only Ringfort's clients and nodes may dial this port";
 }
 
+/// Into kFrameHeaderBytes of memory.
+void WriteFrameHeader(char* header, FrameType type, std::uint64_t request_id,
+                      std::span<const std::string_view> payload) {
+  std::size_t bytes = 0;
+  for (const std::string_view piece : payload) bytes += piece.size();
+  RF_CHECK(bytes <= limits::kFrameMax - kFrameHeaderBytes) << "payload of " << bytes << " bytes";
+  kMagic.copy(header, kMagic.size());
+  StoreLittle<std::uint8_t>(header + kVersionAt, kFrameVersion);
+  StoreLittle(header + kTypeAt, static_cast<std::uint8_t>(type));
+  StoreLittle<std::uint16_t>(header + kFlagsAt, 0);
+  StoreLittle(header + kLengthAt, static_cast<std::uint32_t>(bytes));
+  StoreLittle<std::uint32_t>(header + kReservedAt, 0);
+  StoreLittle(header + kRequestIdAt, request_id);
+  StoreLittle(header + kChecksumAt, Checksum({header, kFrameHeaderBytes}, payload));
+}
+
 DecodedFrame Malformed(Code code, std::string message) {
   DecodedFrame decoded;
   decoded.state = DecodedFrame::State::kMalformed;
@@ -73,26 +89,16 @@ std::string_view FrameTypeName(FrameType type) {
   return "Unknown";
 }
 
-void WriteFrameHeader(char* header, FrameType type, std::uint64_t request_id,
-                      std::span<const std::string_view> payload) {
-  std::size_t bytes = 0;
-  for (const std::string_view piece : payload) bytes += piece.size();
-  RF_CHECK(bytes <= limits::kFrameMax - kFrameHeaderBytes) << "payload of " << bytes << " bytes";
-  kMagic.copy(header, kMagic.size());
-  StoreLittle<std::uint8_t>(header + kVersionAt, kFrameVersion);
-  StoreLittle(header + kTypeAt, static_cast<std::uint8_t>(type));
-  StoreLittle<std::uint16_t>(header + kFlagsAt, 0);
-  StoreLittle(header + kLengthAt, static_cast<std::uint32_t>(bytes));
-  StoreLittle<std::uint32_t>(header + kReservedAt, 0);
-  StoreLittle(header + kRequestIdAt, request_id);
-  StoreLittle(header + kChecksumAt, Checksum({header, kFrameHeaderBytes}, payload));
-}
-
 void AppendFrameHeader(std::string* out, FrameType type, std::uint64_t request_id,
                        std::span<const std::string_view> payload) {
   char header[kFrameHeaderBytes];
   WriteFrameHeader(header, type, request_id, payload);
   out->append(header, sizeof(header));
+}
+
+void SealFrame(std::string* out, std::size_t begin, FrameType type, std::uint64_t request_id) {
+  const std::string_view payload = std::string_view(*out).substr(begin + kFrameHeaderBytes);
+  WriteFrameHeader(out->data() + begin, type, request_id, {&payload, 1});
 }
 
 void AppendFrame(std::string* out, FrameType type, std::uint64_t request_id,
@@ -105,9 +111,11 @@ bool AppendFrame(std::string* out, FrameType type, std::uint64_t request_id,
                  const google::protobuf::MessageLite& message) {
   const std::size_t size = message.ByteSizeLong();
   if (size > limits::kFrameMax - kFrameHeaderBytes) return false;
-  AppendFilledFrame(out, type, request_id, size, [&message](char* begin) {
-    message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(begin));
-  });
+  const std::size_t begin = out->size();
+  out->resize(begin + kFrameHeaderBytes + size);
+  message.SerializeWithCachedSizesToArray(
+      reinterpret_cast<std::uint8_t*>(out->data() + begin + kFrameHeaderBytes));
+  SealFrame(out, begin, type, request_id);
   return true;
 }
 

@@ -64,19 +64,9 @@ bool AppendFrame(std::string* out, FrameType type, std::uint64_t request_id,
 /// Appends only the header of a frame whose payload, these pieces, is sent right behind it.
 void AppendFrameHeader(std::string* out, FrameType type, std::uint64_t request_id,
                        std::span<const std::string_view> payload);
-/// The same into kFrameHeaderBytes of memory.
-void WriteFrameHeader(char* header, FrameType type, std::uint64_t request_id,
-                      std::span<const std::string_view> payload);
-/// Appends a frame whose payload `fill(char* begin)` writes in its place: exactly `bytes`.
-void AppendFilledFrame(std::string* out, FrameType type, std::uint64_t request_id,
-                       std::size_t bytes, const auto& fill) {
-  const std::size_t begin = out->size();
-  out->resize(begin + kFrameHeaderBytes + bytes);
-  char* const header = out->data() + begin;
-  fill(header + kFrameHeaderBytes);
-  const std::string_view payload(header + kFrameHeaderBytes, bytes);
-  WriteFrameHeader(header, type, request_id, {&payload, 1});
-}
+/// From `begin` on, `out` has kFrameHeaderBytes of room and then a payload. Writes its header
+/// there.
+void SealFrame(std::string* out, std::size_t begin, FrameType type, std::uint64_t request_id);
 
 struct DecodedFrame {
   enum class State : std::uint8_t {

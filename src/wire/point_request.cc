@@ -212,10 +212,15 @@ void AppendAsFrame(std::string* out, FrameType type, std::uint64_t request_id,
                    const auto& message) {
   FieldWriter<CountingSink> counter;
   WritePoint(message, counter);
-  AppendFilledFrame(out, type, request_id, counter.sink.bytes(), [&](char* begin) {
-    FieldWriter<MemorySink> writer{MemorySink(counter.sink, begin)};
-    WritePoint(message, writer);
-  });
+  const std::size_t begin = out->size();
+  // Or the string would grow behind a long value, and copy it.
+  out->reserve(begin + kFrameHeaderBytes + counter.sink.bytes());
+  FieldWriter<StringSink> writer{StringSink(counter.sink, out)};
+  constexpr char kRoomForHeader[kFrameHeaderBytes] = {};
+  writer.sink.Append(std::string_view(kRoomForHeader, kFrameHeaderBytes));
+  WritePoint(message, writer);
+  writer.sink.Flush();
+  SealFrame(out, begin, type, request_id);
 }
 
 template <typename Message>

@@ -86,6 +86,12 @@ class TimedTest(unittest.TestCase):
         for found, least, most in (get["client"], 1, 1.9), (get["nodes"], 1, 2.9), (put["client"], 1, 1.9), (put["nodes"], 9, 10.8):
             self.assertTrue(least <= found <= most, (get, put))
 
+    @unittest.skipIf(SANITIZED, "a sanitizer copies by itself")
+    def test_a_get_copies_a_small_value_once(self):
+        words = "copies --only=4-KB --format=json"
+        get, _ = json.loads(Output([ROOT / "scripts/bench", *words.split()]))["copies"]
+        self.assertTrue(0.99 <= get["nodes"] <= 1.5, get)
+
     @unittest.skipIf(SANITIZED, "the node would not keep the rate")
     def test_long_load(self):
         self.assertGreater(long_load.LongLoad("2-MiB", BIN, seconds=3, keys=10_000)["compacted_per_flushed"], 0)
