@@ -58,13 +58,14 @@ const RecentWrites::Row* RecentWrites::Find(std::string_view key) {
   return found == held_->newest.end() ? nullptr : &held_->rows[found->second];
 }
 
-std::vector<storage::Mutation> RecentWrites::NextPiece(std::size_t bytes) {
+std::vector<storage::Mutation> RecentWrites::NextPiece(Amount enough) {
   using Kind = storage::Mutation::Kind;
   if (size() == 0) return {};
   if (held_->sorted.empty()) Sort();
   std::vector<storage::Mutation> piece;
-  piece.reserve(std::min(size(), bytes / kRowBytes + 1));
-  for (std::size_t i = held_->written, taken = 0; i < held_->sorted.size() && taken < bytes; ++i) {
+  const std::size_t end = std::min(held_->sorted.size(), held_->written + enough.rows);
+  piece.reserve(end - held_->written);
+  for (std::size_t i = held_->written, taken = 0; i < end && taken < enough.bytes; ++i) {
     const Row& row = *held_->sorted[i];
     piece.push_back({.kind = row.value ? Kind::kPut : Kind::kDelete,
                      .key = std::string(row.key),

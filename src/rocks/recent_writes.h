@@ -27,6 +27,12 @@ class RecentWrites {
     std::optional<std::string_view> value;
   };
 
+  struct Amount {
+    std::size_t rows;
+    /// As BytesOf counts them.
+    std::size_t bytes;
+  };
+
   /// What these add to bytes(), which is what they take with their index.
   static std::size_t BytesOf(const std::vector<storage::Mutation>& mutations);
 
@@ -42,8 +48,9 @@ class RecentWrites {
   [[nodiscard]] const Row* Find(std::string_view key);
 
   /// Of the newest row of each key, in the order of the keys: the first that are not marked as
-  /// written, about `bytes` of them as BytesOf counts. None: all are. They borrow their values.
-  [[nodiscard]] std::vector<storage::Mutation> NextPiece(std::size_t bytes);
+  /// written, until they reach the rows or the bytes of `enough`. None: all are. They borrow their
+  /// values.
+  [[nodiscard]] std::vector<storage::Mutation> NextPiece(Amount enough);
   /// So many of NextPiece are in RocksDB. Find still has them.
   void MarkWritten(std::size_t rows) { held_->written += rows; }
 

@@ -8,6 +8,7 @@
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
+#include "base/pieces.h"
 #include "base/random.h"
 #include "rocks/insert_hints.h"
 #include "rocks/page_effort.h"
@@ -33,13 +34,18 @@ constexpr std::size_t kMemtableOverhead = 48;
 /// it all the same, as it does a small put.
 constexpr std::uint64_t kNoChangeBytes = 160;
 
-/// A larger value costs more to copy than to insert.
-constexpr std::size_t kRecentValueBytesMax = 2048;
+/// A longer value costs more to copy than to insert.
+constexpr std::size_t kRecentValueBytes = std::size_t{8} << 10;
+/// But the rows before it would have to be drained at once. To copy so much more is cheaper than
+/// that, for each of them (decision 0090).
+constexpr std::size_t kRecentValueBytesPerRow = 1024;
 
-/// What is drained at a time: about 80 entries of 100 bytes, for which other writers wait.
-constexpr std::size_t kDrainPieceBytes = std::size_t{16} << 10;
+/// What is drained at a time. Other writers wait for that.
+constexpr RecentWrites::Amount kDrainPiece{.rows = 80, .bytes = kPieceBytes};
+/// What a loop drains itself. More is drained in the pool.
+constexpr RecentWrites::Amount kDrainOnLoopMax{.rows = 256, .bytes = std::size_t{512} << 10};
 /// A shorter list is not worth the drainer.
-constexpr std::size_t kHandOverBytesMin = 2 * kDrainPieceBytes;
+constexpr std::size_t kHandOverBytesMin = std::size_t{32} << 10;
 /// Of a replayed list: 2 MiB with their index. Entries need not become rows.
 constexpr std::uint64_t kReservedRowsMax = 24'000;
 
@@ -248,6 +254,10 @@ std::size_t RocksShard::RecentBytes() const {
   return recent_.bytes() + sealed_.bytes();
 }
 
+bool RocksShard::MayDrainOnLoop() const {
+  return RecentRows() <= kDrainOnLoopMax.rows && RecentBytes() <= kDrainOnLoopMax.bytes;
+}
+
 bool RocksShard::HasSealed() const {
   const std::lock_guard lock(mutex_);
   return sealed_.size() > 0;
@@ -287,7 +297,7 @@ void RocksShard::Seal() const {
 }
 
 Result<bool> RocksShard::WriteSealedPiece(bool may_wait) const {
-  const std::vector<Mutation> piece = sealed_.NextPiece(kDrainPieceBytes);
+  const std::vector<Mutation> piece = sealed_.NextPiece(kDrainPiece);
   if (!piece.empty()) {
     if (Status status = Write(piece, may_wait); !status.ok()) return status;
     sealed_.MarkWritten(piece.size());
@@ -363,6 +373,14 @@ void RocksShard::Add(const std::vector<Mutation>& mutations, bool overfills) {
   if (wakes) place_.drainer->Wake(this);
 }
 
+bool RocksShard::IsWorthCopying(const Mutation& mutation) const {
+  const std::size_t bytes = mutation.value_bytes();
+  if (bytes <= kRecentValueBytes) return true;
+  // A get copies the value with mutex_, and would yield between two pieces.
+  return bytes <= kPieceBytes &&
+         bytes <= kRecentValueBytes + RecentRows() * kRecentValueBytesPerRow;
+}
+
 Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) {
   const std::size_t most = place_.flushes->recent_bytes_max();
   const std::size_t full = most * recent_share_ / 100;
@@ -370,14 +388,13 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   const bool has_ranges = std::ranges::any_of(mutations, IsRange);
   const bool fits = recent_.bytes() + bytes <= full;
   const bool overfills = !fits && may_wait && MayOverfill();
-  const bool are_small = (bytes <= full || overfills) && !has_ranges &&
-                         std::ranges::none_of(mutations, [](const Mutation& one) {
-                           return one.value_bytes() > kRecentValueBytesMax;
-                         });
+  const bool are_small =
+      (bytes <= full || overfills) && !has_ranges &&
+      std::ranges::all_of(mutations, [this](const Mutation& one) { return IsWorthCopying(one); });
   const bool have_room =
       are_small && (overfills || (BoundedBytes() + bytes <= most && (fits || TryHandOver())));
   if (!have_room) {
-    if (!may_wait && RecentRows() > kDrainOnLoopMax) return Unsorted();
+    if (!may_wait && !MayDrainOnLoop()) return Unsorted();
     if (Status drained = Drain(may_wait); !drained.ok()) return drained;
   }
   const std::vector<Mutation> resolved =

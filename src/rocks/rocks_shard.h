@@ -122,9 +122,6 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] rocksdb::ColumnFamilyHandle* family() const { return place_.family; }
 
  private:
-  /// More recent writes than these are drained in the pool.
-  static constexpr std::size_t kDrainOnLoopMax = 256;
-
   RocksShard(ShardPlace place, storage::Applied applied);
 
   static Result<storage::Applied> ReadApplied(ShardPlace place, rocksdb::ReadTier tier);
@@ -156,6 +153,8 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] Result<WriteGate::Pass> PassGate(bool may_wait) const;
   /// In both lists.
   [[nodiscard]] std::size_t RecentRows() const;
+  /// Both lists together are short.
+  [[nodiscard]] bool MayDrainOnLoop() const;
   /// As RecentBytes without a replayed list, which the FlushPolicy bounds.
   [[nodiscard]] std::size_t BoundedBytes() const;
   [[nodiscard]] bool HasSealed() const;
@@ -198,6 +197,8 @@ class RocksShard final : public storage::ShardData,
   /// The same changes, by DeleteFew where that is possible (decision 0028).
   [[nodiscard]] std::vector<storage::Mutation> WithoutSmallRanges(
       const std::vector<storage::Mutation>& mutations) const;
+  /// To recent_, by the size of its value.
+  [[nodiscard]] bool IsWorthCopying(const storage::Mutation& mutation) const;
   /// To recent_.
   void Add(const std::vector<storage::Mutation>& mutations, bool overfills);
   /// Into recent_ where they fit, else behind it into RocksDB.

@@ -194,7 +194,7 @@ Result<std::unique_lock<std::mutex>> RocksShard::TakeView(bool may_wait) const {
   // Not behind applying_ where nothing is to be written: an export holds that while it flushes.
   if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && RecentRows() == 0) return view;
   const std::unique_lock draining = Lock(&applying_, may_wait);
-  if (draining && (may_wait || RecentRows() <= kDrainOnLoopMax)) {
+  if (draining && (may_wait || MayDrainOnLoop())) {
     const Status drained = Drain(may_wait);
     if (!drained.ok() && may_wait) return drained;
     if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && drained.ok()) return view;

@@ -33,7 +33,7 @@ std::uint64_t NewestTable(const std::filesystem::path& node_dir) {
 void Count(const std::stop_token& stop, Client* client, int writer, std::atomic<int>* written) {
   for (std::int64_t count = 1; !stop.stop_requested(); ++count, ++*written) {
     Batch batch("writer/" + std::to_string(writer));
-    batch.Increment("count", 1).Put("value", std::string(count % 4 == 0 ? 30'000 : 2000, 'x'));
+    batch.Increment("count", 1).Put("value", std::string(count % 4 == 0 ? 70'000 : 2000, 'x'));
     const Result<BatchResult> result = client->Write(batch);
     ASSERT_TRUE(result.ok()) << result.status().ToString();
     ASSERT_EQ(result->counters, std::vector{count});

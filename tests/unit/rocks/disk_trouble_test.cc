@@ -167,7 +167,7 @@ class DiskTrouble : public testing::Test {
     served_ = store_->Open(kServed).value();
   }
   /// Too large to wait outside of RocksDB.
-  static storage::Mutation Large() { return {.key = "large", .value = std::string(3000, 'v')}; }
+  static storage::Mutation Large() { return {.key = "large", .value = std::string(70'000, 'v')}; }
 
   /// Of the served replica, which is closed then.
   void BeginLastFlush() {

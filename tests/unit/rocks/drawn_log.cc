@@ -9,7 +9,7 @@
 namespace ringfort::rocks {
 namespace {
 
-constexpr std::size_t kNoiseBytes = 1 << 17;
+constexpr std::size_t kNoiseBytes = 1 << 18;
 
 std::uint64_t OneOf(Random& random, std::initializer_list<std::uint64_t> choices) {
   return std::data(choices)[random.Below(choices.size())];
@@ -90,7 +90,9 @@ std::vector<storage::Mutation> DrawnLog::DrawBatch(Random& random, const Mix& mi
       const ShardTime end(OnceIn(random, mix.expiring) ? index + 1 + random.Below(mix.life_max)
                                                        : 0);
       one.value = storage::EncodeValue(LogIndex(index), Noise(random, random.Below(4)), end);
-      const std::size_t most = OnceIn(random, mix.large) ? 20'000 : mix.value_bytes_max;
+      std::size_t most = mix.value_bytes_max;
+      // Some are too long for any list of recent writes.
+      if (OnceIn(random, mix.large)) most = random.OneIn(4) ? 130'000 : 20'000;
       one.borrowed = Noise(random, random.Below(most));
     }
   }

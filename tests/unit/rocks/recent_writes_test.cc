@@ -69,6 +69,9 @@ class RecentWritesTest : public testing::Test {
     for (const auto& [key, value] : page->entries) all[key] = value;
     return all;
   }
+  [[nodiscard]] std::size_t Waiting() const {
+    return dynamic_cast<RocksShard&>(*data_).RecentBytes();
+  }
   /// What PutNext has made up to the applied mark.
   [[nodiscard]] Map StateOfTheMark(std::uint64_t keys) const {
     Map state;
@@ -90,7 +93,7 @@ class RecentWritesTest : public testing::Test {
     const std::string key = DrawKey(random);
     if (random.OneIn(2000)) return {Kind::kDeleteRange, key, key + '\x80'};
     if (random.OneIn(5)) return {Kind::kDelete, key, ""};
-    if (random.OneIn(2000)) return {Kind::kPut, key, std::string(5000, 'v')};
+    if (random.OneIn(1000)) return {Kind::kPut, key, std::string(random.Below(100'000), 'v')};
     return {Kind::kPut, key, random.OneIn(10) ? "" : std::to_string(random.Next())};
   }
   static void Change(const storage::Mutation& by, Map* map) {
@@ -110,15 +113,35 @@ TEST_F(RecentWritesTest, LeaveInSortedPiecesAndAreFoundUntilTheEnd) {
   RecentWrites list;
   list.Add({{Kind::kPut, "c", "old"}, {Kind::kPut, "a", "1"}, {Kind::kPut, "b", "2"}});
   list.Add({{Kind::kPut, "c", "new"}, {Kind::kDelete, "b", ""}});
-  EXPECT_EQ(list.NextPiece(1 << 20).size(), 3U);  // A write that failed marks nothing.
+  // A write that failed marks nothing.
+  EXPECT_EQ(list.NextPiece({.rows = 9, .bytes = 1 << 20}).size(), 3U);
+  EXPECT_EQ(list.NextPiece({.rows = 2, .bytes = 1 << 20}).size(), 2U);
+  constexpr RecentWrites::Amount kByte{.rows = 9, .bytes = 1};
   std::string left;
-  for (auto piece = list.NextPiece(1); !piece.empty(); piece = list.NextPiece(1)) {
+  for (auto piece = list.NextPiece(kByte); !piece.empty(); piece = list.NextPiece(kByte)) {
     ASSERT_EQ(piece.size(), 1U);
     left += piece[0].key + std::string(piece[0].kind == Kind::kPut ? piece[0].borrowed : "-") + ' ';
     list.MarkWritten(1);
     EXPECT_EQ(list.Find("a")->value, "1");
   }
   EXPECT_EQ(left, "a1 b- cnew ");
+}
+
+// Decision 0090.
+TEST_F(RecentWritesTest, TakeALongerValueWhereThatSavesADrain) {
+  Open(64 << 20);
+  const auto waits = [this](std::size_t bytes) {
+    const std::string value(bytes, 'v');
+    Apply({{Kind::kPut, "long", value}});
+    EXPECT_EQ(data_->Get("long", Depth::kMemory).value(), value);
+    return Waiting() > bytes;
+  };
+  EXPECT_FALSE(waits(30'000));
+  EXPECT_TRUE(waits(8000));
+  EXPECT_FALSE(waits(30'000));
+  for (int i = 0; i < 200; ++i) PutNext(200);
+  EXPECT_TRUE(waits(30'000));
+  EXPECT_FALSE(waits(70'000));
 }
 
 // [log.last-batch]: a crash leaves the data of the flushed mark, no more and no less.
@@ -291,9 +314,6 @@ class ReplayedWrites : public RecentWritesTest {
       ASSERT_TRUE(data_->Apply(piece, At(index), /*may_wait=*/true).ok());
     }
   }
-  [[nodiscard]] std::size_t Waiting() const {
-    return dynamic_cast<RocksShard&>(*data_).RecentBytes();
-  }
   void ExpectGets(Depth depth) const {
     for (const auto& [key, value] : StateOfTheMark(kKeys)) {
       ASSERT_EQ(data_->Get(key, depth).value(), value);
@@ -325,6 +345,22 @@ TEST_F(ReplayedWrites, AreDrainedBeforeNewOnesNeedTheirRoom) {
   for (int i = 0; i < 1000; ++i) PutNext(kKeys);
   EXPECT_TRUE(Soon([this] { return Waiting() < 512U << 10; }));
   ExpectGets(Depth::kDisk);
+}
+
+TEST_F(ReplayedWrites, ThatAreFewButLongAreNotDrainedOnALoop) {
+  Open(64 << 20);
+  constexpr std::uint64_t kPuts = 200;
+  data_->ExpectReplay(LogIndex(kPuts));
+  for (std::uint64_t index = 1; index <= kPuts; ++index) {
+    const storage::Mutation put{Kind::kPut, KeyAt(index, kKeys), std::string(8000, 'v')};
+    ASSERT_TRUE(data_->Apply({put}, At(index), /*may_wait=*/true).ok());
+  }
+  ASSERT_GT(Waiting(), 1'600'000U);
+  EXPECT_EQ(data_->Range({}, Depth::kMemory).status().code(), Code::kUnavailable);
+  const storage::Mutation range{Kind::kDeleteRange, "a", "b"};
+  EXPECT_EQ(data_->Apply({range}, At(kPuts + 1), /*may_wait=*/false).code(), Code::kOverloaded);
+  EXPECT_TRUE(data_->Range({}, Depth::kDisk).ok());
+  EXPECT_EQ(Waiting(), 0U);
 }
 
 // [log.last-batch]

@@ -220,7 +220,7 @@ TEST(RocksStore, ClosingPolitelyFlushes) {
   auto store = Open(options);
   ASSERT_TRUE(store->Create({kName}).ok());
   // One is in the memtable, and one still waits before it.
-  const Mutation large{Mutation::Kind::kPut, "large", std::string(5000, 'x')};
+  const Mutation large{Mutation::Kind::kPut, "large", std::string(70'000, 'x')};
   const Mutation small{Mutation::Kind::kPut, "small", "x"};
   ASSERT_TRUE(store->Open(kName).value()->Apply({large}, At(3), true).ok());
   ASSERT_TRUE(store->Open(kName).value()->Apply({small}, At(4), true).ok());
