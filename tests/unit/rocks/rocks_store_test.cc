@@ -10,6 +10,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <utility>
@@ -360,30 +361,33 @@ TEST(RocksStore, AFailedFlushIsFinal) {
 // Small write buffers: what is written beyond twice the budget waits for flushes or is refused.
 TEST(RocksStore, MemoryForWritesIsBounded) {
   const ScratchDir scratch;
+  std::mutex disk;
   Options options = scratch.options();
   options.write_buffer_bytes = 1 << 20;
+  options.before_flush = [&disk] { const std::lock_guard wait(disk); };
   const auto store = Open(options);
+  // Until the first refusal: else a slow writer never outruns the flushes.
+  std::unique_lock slow_disk(disk);
   std::vector<std::shared_ptr<ShardData>> shards;
   for (std::uint32_t shard = 0; shard < 4; ++shard) {
     const ShardStore::Name name{ShardId(shard), Generation(1)};
     ASSERT_TRUE(store->Create({name}).ok());
     shards.push_back(store->Open(name).value());
   }
-  int refused = 0;
   for (std::uint64_t index = 1; index <= 100; ++index) {
     for (const auto& data : shards) {
       const Mutation put{.key = std::to_string(index), .value = std::string(100'000, 'x')};
       Status applied = data->Apply({put}, At(index), /*may_wait=*/false);
       if (applied.code() == Code::kOverloaded) {
-        ++refused;
+        if (slow_disk) slow_disk.unlock();
         ASSERT_EQ(data->applied(), At(index - 1));
         ASSERT_EQ(data->Get(put.key, ReadDepth::kDisk).value(), std::nullopt);
         applied = data->Apply({put}, At(index), /*may_wait=*/true);
       }
       ASSERT_TRUE(applied.ok()) << applied.ToString();
     }
+    ASSERT_TRUE(!slow_disk || index <= 5) << "2.4 MB were taken, and nothing was flushed";
   }
-  EXPECT_GT(refused, 0);
   for (const auto& data : shards) EXPECT_GE(data->flushed_applied().value(), At(50));
 }
 
