@@ -83,6 +83,27 @@ bool IsRange(const Mutation& mutation) {
   return mutation.kind == Mutation::Kind::kDeleteRange;
 }
 
+bool AreWritesSlowedDown(rocksdb::DB* db) {
+  std::uint64_t rate = 0;
+  return db->GetIntProperty(rocksdb::DB::Properties::kActualDelayedWriteRate, &rate) && rate > 0;
+}
+
+/// Incomplete: RocksDB would hold it up, and it may not wait. One that does wait closes the gate
+/// [node.loop-writes].
+rocksdb::Status WriteBatch(const ShardPlace& place, rocksdb::WriteBatch* batch, bool may_wait) {
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  // No vain attempt: RocksDB counts its bytes against the rate, too.
+  if (!may_wait || !AreWritesSlowedDown(place.db)) {
+    options.no_slowdown = true;
+    rocksdb::Status written = place.db->Write(options, batch);
+    if (!may_wait || !written.IsIncomplete()) return written;
+  }
+  const WriteGate::Closed closed(place.gate);
+  options.no_slowdown = false;
+  return place.db->Write(options, batch);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<RocksShard>> RocksShard::Open(ShardPlace place) {
@@ -143,7 +164,8 @@ std::unique_lock<std::mutex> RocksShard::Lock(std::mutex* mutex, bool may_wait) 
 Result<WriteGate::Pass> RocksShard::PassGate(bool may_wait) const {
   if (may_wait) return WriteGate::Pass();
   if (WriteGate::Pass pass = place_.gate->TryPass()) return pass;
-  return Status(Code::kOverloaded, "a replica is being made, altered or dropped (try again soon)");
+  return Status(Code::kOverloaded,
+                "writes wait for a flush, a compaction or a change of replicas (try again soon)");
 }
 
 bool RocksShard::DeleteFew(const Mutation& range, std::vector<Mutation>* batch,
@@ -217,12 +239,9 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
   if (!pass.ok()) return pass.status();
   rocksdb::WriteBatch batch = BatchOf(mutations);
   RowCache::Writing writing(&rows_, mutations);
-  rocksdb::WriteOptions options;
-  options.disableWAL = true;
-  options.no_slowdown = !may_wait;
   std::optional<InsertHints::Pause> no_hints;
   if (batch.HasDeleteRange()) no_hints.emplace();
-  const rocksdb::Status written = place_.db->Write(options, &batch);
+  const rocksdb::Status written = WriteBatch(place_, &batch, may_wait);
   if (written.IsIncomplete() && !may_wait) {
     return {Code::kOverloaded,
             "flushes and compactions are behind (try again once they have caught up)"};

@@ -230,13 +230,14 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
     return random.OneIn(3) ? Caller::kPool : Caller::kLoopThenPool;
   }
 
-  /// [node.loop-reads]: neither a loop nor a get waits for a write to the disk, wherever that
-  /// catches the others.
+  /// [node.loop-reads], [node.loop-writes]: neither a loop nor a get waits for a write to the disk,
+  /// wherever that catches the others.
   void ServeWhileTheDiskDoesNot(std::deque<JudgedData>* shards) {
     using State = StallingDisk::State;
     here_->files->Set(random_.OneIn(2) ? State::kStalls : State::kFull, random_.Below(20));
+    std::atomic<int> turn{0};
     auto loop = std::async(std::launch::async, [&] {
-      for (int turn = 0; turn < 200; ++turn) {
+      for (; turn < 200; ++turn) {
         JudgedData& shard = (*shards)[random_.Below(kShards)];
         shard.ApplyNext(Caller::kLoop);
         shard.Get(random_);
@@ -247,7 +248,11 @@ class RandomStore : public testing::TestWithParam<std::uint64_t> {
       }
     });
     // The stacks of all threads tell for whom.
-    RF_CHECK(loop.wait_for(kPatience) == std::future_status::ready) << "a loop waits for the disk";
+    if (loop.wait_for(kPatience) != std::future_status::ready) {
+      const int reached = turn;
+      std::this_thread::sleep_for(kPatience);  // A loop that only lacks a processor goes on.
+      RF_CHECK(false) << "a loop waits for the disk: turn " << reached << ", then " << turn.load();
+    }
     here_->files->Set(State::kWorks);
   }
 

@@ -5,11 +5,13 @@
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <future>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "rocks/rocks_store.h"
@@ -131,6 +133,64 @@ TEST_F(StoreFigures, FewScansWaitWithTheWrites) {
   slow_disk.unlock();
   scans.clear();
   EXPECT_EQ(refused, kScans - 1);
+}
+
+/// Calls a function once, between the last batch and its flush.
+class BehindTheLastBatch final : public storage::MemoryState {
+ public:
+  explicit BehindTheLastBatch(std::function<void()> once) : once_(std::move(once)) {}
+
+  ShardTime Commit() override { return {}; }
+  [[nodiscard]] std::vector<storage::Mutation> Unwritten() const override { return {}; }
+  void MarkWritten() override {
+    if (once_) std::exchange(once_, nullptr)();
+  }
+
+ private:
+  std::function<void()> once_;
+};
+
+// [node.loop-writes]. The run: RocksDB held a write of the pool up, and a loop that began a flush
+// waited behind it.
+TEST_F(StoreFigures, NoLoopWaitsBehindAWriteThatIsHeldUp) {
+  Options options = scratch_.options();
+  options.before_flush = [this] { const std::lock_guard wait(disk_); };
+  options.background_bytes_per_second = 16 << 10;  // Also the rate of writes that are slowed down.
+  Open(options);
+  const storage::ShardStore::Name name{ShardId(2), storage::Generation(1)};
+  ASSERT_TRUE(store_->Create({name}).ok());
+  const auto on_loop = store_->Open(name).value();
+  std::promise<void> last_batch;
+  std::promise<void> held_up;
+  BehindTheLastBatch state([&] {
+    last_batch.set_value();
+    held_up.get_future().wait();
+  });
+  on_loop->Attach(&state);
+  constexpr std::uint64_t kDue = 250'000;  // So many entries are worth a flush.
+  auto loop = std::async(std::launch::async, [&] { return on_loop->Apply({}, At(kDue), false); });
+  last_batch.get_future().wait();
+
+  std::unique_lock slow_disk(disk_);
+  for (int memtable = 0; memtable < 3; ++memtable) {
+    Put();
+    std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
+  }
+  // A write waits for the bytes of the one before it: a minute.
+  const storage::Mutation large{.key = "large", .value = std::string(1 << 20, 'x')};
+  auto pool = std::async(std::launch::async, [&] {
+    for (int i = 0; i < 2; ++i) EXPECT_TRUE(data_->Apply({large}, At(++index_), true).ok());
+  });
+  EXPECT_EQ(pool.wait_for(std::chrono::milliseconds(300)), std::future_status::timeout);
+  held_up.set_value();
+  EXPECT_EQ(loop.wait_for(std::chrono::seconds(20)), std::future_status::ready);
+
+  slow_disk.unlock();
+  pool.get();
+  EXPECT_TRUE(loop.get().ok());
+  EXPECT_TRUE(Await([&] { return on_loop->flushed_applied().value() == At(kDue); },
+                    std::chrono::seconds(30)));
+  on_loop->Detach(&state);
 }
 
 TEST(WaitingScans, AreOneOfEachReplicaAndTwoInAll) {
