@@ -83,27 +83,6 @@ bool IsRange(const Mutation& mutation) {
   return mutation.kind == Mutation::Kind::kDeleteRange;
 }
 
-bool AreWritesSlowedDown(rocksdb::DB* db) {
-  std::uint64_t rate = 0;
-  return db->GetIntProperty(rocksdb::DB::Properties::kActualDelayedWriteRate, &rate) && rate > 0;
-}
-
-/// Incomplete: RocksDB would hold it up, and it may not wait. One that does wait closes the gate
-/// [node.loop-writes].
-rocksdb::Status WriteBatch(const ShardPlace& place, rocksdb::WriteBatch* batch, bool may_wait) {
-  rocksdb::WriteOptions options;
-  options.disableWAL = true;
-  // No vain attempt: RocksDB counts its bytes against the rate, too.
-  if (!may_wait || !AreWritesSlowedDown(place.db)) {
-    options.no_slowdown = true;
-    rocksdb::Status written = place.db->Write(options, batch);
-    if (!may_wait || !written.IsIncomplete()) return written;
-  }
-  const WriteGate::Closed closed(place.gate);
-  options.no_slowdown = false;
-  return place.db->Write(options, batch);
-}
-
 }  // namespace
 
 Result<std::unique_ptr<RocksShard>> RocksShard::Open(ShardPlace place) {
@@ -241,7 +220,7 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
   RowCache::Writing writing(&rows_, mutations);
   std::optional<InsertHints::Pause> no_hints;
   if (batch.HasDeleteRange()) no_hints.emplace();
-  const rocksdb::Status written = WriteBatch(place_, &batch, may_wait);
+  const rocksdb::Status written = place_.writer->Write(place_.db, &batch, may_wait);
   if (written.IsIncomplete() && !may_wait) {
     return {Code::kOverloaded,
             "flushes and compactions are behind (try again once they have caught up)"};
@@ -453,7 +432,7 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
                                 << " would go back to " << applied.index;
   if (Status health = place_.errors->health(); !health.ok()) return health;
   if (Status room = MakeRoom(may_wait); !room.ok()) return room;
-  std::unique_lock changing = Lock(&state_mutex_, may_wait);
+  std::unique_lock changing = Lock(&view_mutex_, may_wait);
   if (!changing) return Busy();
   if (!mutations.empty()) {
     if (Status status = Store(mutations, may_wait); !status.ok()) return status;
@@ -471,7 +450,7 @@ Status RocksShard::Apply(const std::vector<Mutation>& mutations, Applied applied
     const std::lock_guard guard(mutex_);
     applied_ = applied;
   }
-  if (state_ != nullptr) time_ = state_->Commit();
+  if (const std::lock_guard guard(state_mutex_); state_ != nullptr) time_ = state_->Commit();
   changing.unlock();
   if (flush_wanted_ || place_.flushes->IsDue(this)) FlushSoon(std::move(lock));
   return {};

@@ -15,6 +15,7 @@
 
 #include "ringfort/status.h"
 #include "rocks/background_errors.h"
+#include "rocks/batch_writer.h"
 #include "rocks/damage_marks.h"
 #include "rocks/dead_runs.h"
 #include "rocks/deleted_ranges.h"
@@ -37,6 +38,7 @@ struct ShardPlace {
   FlushPolicy* flushes;
   const PatientWrites* writes;
   WriteGate* gate;
+  BatchWriter* writer;
   WaitingScans* scans;
   Drainer* drainer;
   ReplayWatch* replay;
@@ -138,16 +140,16 @@ class RocksShard final : public storage::ShardData,
   /// Asks RocksDB. Incomplete: `depth` is not enough.
   rocksdb::Status Lookup(std::string_view key, storage::ReadDepth depth,
                          rocksdb::PinnableSlice* value) const;
-  /// Holds state_mutex_ at a moment when RocksDB has all writes. kUnavailable when it would have to
+  /// Holds view_mutex_ at a moment when RocksDB has all writes. kUnavailable when it would have to
   /// wait and may not.
   [[nodiscard]] Result<std::unique_lock<std::mutex>> TakeView(bool may_wait) const;
-  /// Of what RocksDB has, with state_mutex_. Lets go of `until_viewed`, if that holds a lock,
+  /// Of what RocksDB has, with view_mutex_. Lets go of `until_viewed`, if that holds a lock,
   /// before it reads.
   [[nodiscard]] Result<storage::RangePage> ReadPage(
       const storage::RangeQuery& query, storage::ReadDepth depth,
       std::unique_lock<std::mutex> until_viewed) const;
   /// Whether a deleted range may hide many entries of a memtable, whose flush is not over yet. With
-  /// state_mutex_.
+  /// view_mutex_.
   [[nodiscard]] bool HidesMany() const;
   /// For a call that joins RocksDB's queue of writers. kOverloaded: not without waiting.
   [[nodiscard]] Result<WriteGate::Pass> PassGate(bool may_wait) const;
@@ -238,18 +240,20 @@ class RocksShard final : public storage::ShardData,
   std::uint64_t no_change_bytes_ = 0;
   /// Dead entries that deletes of ranges have come past since the last flush.
   mutable std::uint64_t passed_by_deletes_ = 0;  // Guarded by applying_.
-  mutable bool hides_many_ = false;              // Guarded by state_mutex_.
+  mutable bool hides_many_ = false;              // Guarded by view_mutex_.
   std::atomic<ShardTime> next_end_{ShardTime()};
   std::atomic<LogIndex> last_replayed_{LogIndex()};
   /// A flush waits for the lists: no further one is left to the drainer, or it would wait for ever.
   std::atomic<bool> flush_wanted_{false};  // Changed with applying_.
   /// Held while data and state change together, and while a range takes its view of both. Not while
   /// a flush is waited for.
-  mutable std::mutex state_mutex_;
+  mutable std::mutex view_mutex_;
+  ShardTime time_;  // Guarded by view_mutex_.
+  /// Never held while the disk is waited for: a loop detaches its state. Locked behind view_mutex_.
+  std::mutex state_mutex_;
   storage::MemoryState* state_ = nullptr;  // Guarded by state_mutex_.
   /// What a state that was detached had not written.
   std::vector<storage::Mutation> left_behind_;  // Guarded by state_mutex_.
-  ShardTime time_;                              // Guarded by state_mutex_.
   /// Held while a piece of sealed_ is written. Locked before mutex_ alone.
   mutable std::mutex draining_;
   mutable std::mutex mutex_;

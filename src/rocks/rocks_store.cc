@@ -91,6 +91,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
                           .flushes = budgets_.flushes.get(),
                           .writes = budgets_.writes.get(),
                           .gate = &gate_,
+                          .writer = &writer_,
                           .scans = &waiting_scans_,
                           .drainer = &drainer_,
                           .replay = replay_.get(),

@@ -22,6 +22,7 @@
 #include "ringfort/status.h"
 #include "rocks/background_errors.h"
 #include "rocks/base_level.h"
+#include "rocks/batch_writer.h"
 #include "rocks/damage_marks.h"
 #include "rocks/dropped_families.h"
 #include "rocks/import_room.h"
@@ -178,6 +179,7 @@ class RocksStore : public storage::ShardStore {
   TemporaryDirs temporary_;
   ImportRoom import_room_;
   WriteGate gate_;
+  BatchWriter writer_{&gate_};
   WaitingScans waiting_scans_;
   Drainer drainer_;
   std::unique_ptr<rocksdb::DB> db_;

@@ -86,15 +86,14 @@ void RocksShard::CountUnflushed(std::int64_t bytes) const {
 Status RocksShard::WriteLast(bool may_wait) {
   if (Status health = place_.errors->health(); !health.ok()) return health;
   if (Status drained = Drain(may_wait); !drained.ok()) return drained;
-  std::unique_lock lock = Lock(&state_mutex_, may_wait);
-  if (!lock) return {Code::kOverloaded, "a scan is opening its tables (try again soon)"};
+  std::unique_lock lock(state_mutex_);
   std::vector<Mutation> last = state_ == nullptr ? left_behind_ : state_->Unwritten();
-  if (may_wait) lock.unlock();  // A state that is detached meanwhile leaves the same behind.
+  lock.unlock();  // A state that is detached meanwhile leaves the same behind.
   const Applied now = applied();
   if (last.empty() && now == written_) return {};
   last.push_back({Mutation::Kind::kPut, storage::AppliedKey(), storage::EncodeApplied(now)});
   if (Status status = Write(last, may_wait); !status.ok()) return status;
-  if (may_wait) lock.lock();
+  lock.lock();
   if (state_ != nullptr) state_->MarkWritten();
   left_behind_.clear();
   written_ = now;

@@ -192,12 +192,12 @@ Result<RangePage> RocksShard::Range(const RangeQuery& query, ReadDepth depth) co
 
 Result<std::unique_lock<std::mutex>> RocksShard::TakeView(bool may_wait) const {
   // Not behind applying_ where nothing is to be written: an export holds that while it flushes.
-  if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && RecentRows() == 0) return view;
+  if (std::unique_lock view = Lock(&view_mutex_, may_wait); view && RecentRows() == 0) return view;
   const std::unique_lock draining = Lock(&applying_, may_wait);
   if (draining && (may_wait || MayDrainOnLoop())) {
     const Status drained = Drain(may_wait);
     if (!drained.ok() && may_wait) return drained;
-    if (std::unique_lock view = Lock(&state_mutex_, may_wait); view && drained.ok()) return view;
+    if (std::unique_lock view = Lock(&view_mutex_, may_wait); view && drained.ok()) return view;
   }
   return Status(Code::kUnavailable,
                 "writes have to be finished or sorted first (read in the pool)");
@@ -278,7 +278,7 @@ RocksShard::Unflushed RocksShard::unflushed() const {
 }
 
 ShardTime RocksShard::time() const {
-  const std::lock_guard lock(state_mutex_);
+  const std::lock_guard lock(view_mutex_);
   return time_;
 }
 

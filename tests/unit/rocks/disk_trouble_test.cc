@@ -336,7 +336,7 @@ TEST_F(DiskTrouble, AMapThatIsBeingOpenedHoldsUpOnlyItsOwnOpeners) {
   EXPECT_EQ(first->applied(), At(1));
 }
 
-// The apply of one replica begins the flush of a larger one.
+// The apply of one replica begins the flush of a larger one. Or a snapshot replaces its state.
 TEST_F(DiskTrouble, NoLoopWaitsForAScanThatOpensATable) {
   Open();
   // RocksDB opens 16 tables at a start, and the others when they are read.
@@ -354,7 +354,10 @@ TEST_F(DiskTrouble, NoLoopWaitsForAScanThatOpensATable) {
   ASSERT_TRUE(cold->Apply({Large()}, At(3), true).ok());
   auto& member = (FlushPolicy::Member&)*cold;  // NOLINT: no other cast reaches a private base
   ExpectToPass([&] { EXPECT_TRUE(cold->Range({}, storage::ReadDepth::kDisk).ok()); },
-               [&] { EXPECT_TRUE(member.TryFlush()); });
+               [&] {
+                 EXPECT_TRUE(member.TryFlush());
+                 cold->Detach(nullptr);
+               });
   EXPECT_TRUE(Await([&] { return cold->flushed_applied().value() == At(3); }, kPatience));
 }
 

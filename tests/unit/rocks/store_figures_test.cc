@@ -33,6 +33,15 @@ class StoreFigures : public testing::Test {
   void Put() {
     ASSERT_TRUE(data_->Apply({{.key = "key", .value = "value"}}, At(++index_), true).ok());
   }
+  /// Until the lock is let go. `before_flush` has to wait for disk_.
+  std::unique_lock<std::mutex> SlowWritesDown() {
+    std::unique_lock slow_disk(disk_);
+    for (int memtable = 0; memtable < 3; ++memtable) {
+      Put();
+      std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
+    }
+    return slow_disk;
+  }
   void ExpectFigure(const std::string& name, std::uint64_t value) const {
     EXPECT_THAT(store_->Figures(), testing::Contains(testing::Pair(name, value)));
   }
@@ -171,11 +180,7 @@ TEST_F(StoreFigures, NoLoopWaitsBehindAWriteThatIsHeldUp) {
   auto loop = std::async(std::launch::async, [&] { return on_loop->Apply({}, At(kDue), false); });
   last_batch.get_future().wait();
 
-  std::unique_lock slow_disk(disk_);
-  for (int memtable = 0; memtable < 3; ++memtable) {
-    Put();
-    std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
-  }
+  std::unique_lock slow_disk = SlowWritesDown();
   // A write waits for the bytes of the one before it: a minute.
   const storage::Mutation large{.key = "large", .value = std::string(1 << 20, 'x')};
   auto pool = std::async(std::launch::async, [&] {
@@ -191,6 +196,25 @@ TEST_F(StoreFigures, NoLoopWaitsBehindAWriteThatIsHeldUp) {
   EXPECT_TRUE(Await([&] { return on_loop->flushed_applied().value() == At(kDue); },
                     std::chrono::seconds(30)));
   on_loop->Detach(&state);
+}
+
+// The run: RocksDB counted each refused write against its rate, and the next one that could wait
+// paid for them all.
+TEST_F(StoreFigures, RefusedWritesDoNotHoldTheOthersUp) {
+  Options options = scratch_.options();
+  options.before_flush = [this] { const std::lock_guard wait(disk_); };
+  options.background_bytes_per_second = 1 << 20;
+  Open(options);
+  std::unique_lock slow_disk = SlowWritesDown();
+  const storage::Mutation large{.key = "large", .value = std::string(128 << 10, 'x')};
+  for (int refused = 0; refused < 1000;) {  // Two minutes at that rate.
+    if (!data_->Apply({large}, At(++index_), false).ok()) ++refused;
+  }
+  auto pool =
+      std::async(std::launch::async, [&] { return data_->Apply({large}, At(++index_), true); });
+  EXPECT_EQ(pool.wait_for(std::chrono::seconds(20)), std::future_status::ready);
+  slow_disk.unlock();
+  EXPECT_TRUE(pool.get().ok());
 }
 
 TEST(WaitingScans, AreOneOfEachReplicaAndTwoInAll) {
