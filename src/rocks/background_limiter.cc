@@ -33,6 +33,7 @@ void BackgroundLimiter::Request(std::int64_t bytes, Priority priority,
                                 rocksdb::Statistics* /*statistics*/) {
   const MonotonicTime now(std::chrono::steady_clock::now().time_since_epoch());
   std::this_thread::sleep_for(Take(bytes, priority, now));
+  progress_->Count(static_cast<std::uint64_t>(bytes));
 }
 
 void BackgroundLimiter::SetBytesPerSecond(std::int64_t bytes_per_second) {

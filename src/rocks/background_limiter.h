@@ -4,13 +4,16 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <mutex>
+#include <utility>
 
 #include <rocksdb/env.h>
 #include <rocksdb/rate_limiter.h>
 
 #include "base/byte_rate.h"
 #include "base/time.h"
+#include "rocks/flush_progress.h"
 
 namespace ringfort::rocks {
 
@@ -24,8 +27,11 @@ class BackgroundLimiter final : public rocksdb::RateLimiter {
   /// A sync of the log waits for all that the disk was given before it (decision 0063).
   static constexpr std::int64_t kPieceBytes = 256 << 10;
 
-  /// Above 0.
-  explicit BackgroundLimiter(std::int64_t bytes_per_second) : rates_(bytes_per_second) {}
+  /// The rate is above 0. `progress` hears of each request that has had its turn.
+  explicit BackgroundLimiter(
+      std::int64_t bytes_per_second,
+      std::shared_ptr<FlushProgress> progress = std::make_shared<FlushProgress>())
+      : progress_(std::move(progress)), rates_(bytes_per_second) {}
 
   /// Takes up to kPieceBytes: how long to wait before they are used.
   Duration Take(std::int64_t bytes, Priority priority, MonotonicTime now);
@@ -53,6 +59,7 @@ class BackgroundLimiter final : public rocksdb::RateLimiter {
     std::int64_t requests = 0;
   };
 
+  const std::shared_ptr<FlushProgress> progress_;
   mutable std::mutex mutex_;
   Rates rates_;                                           // Guarded by mutex_.
   std::array<Total, rocksdb::Env::IO_TOTAL + 1> totals_;  // Guarded by mutex_.

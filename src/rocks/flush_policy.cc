@@ -69,6 +69,14 @@ bool FlushPolicy::IsOverBudget() const {
          (growing >= bytes_max_ / 2 && Freeable(memory_->memory_usage()) >= bytes_max_);
 }
 
+// A flush frees its memory all at once, at its end. So writes stop early, and get back from the
+// last quarter of the memory what the running flush has written (decision 0091).
+bool FlushPolicy::IsExhausted() const {
+  const std::uint64_t paced = bytes_max_ / 2;
+  return Freeable(memory_->memory_usage()) >=
+         2 * bytes_max_ - paced + std::min(paced, progress_->bytes());
+}
+
 bool FlushPolicy::IsDue(const Member* member) {
   if (member->unflushed_bytes() >= std::clamp(bytes_max_ / 4, kMemberBytesMin, kMemberBytesMax)) {
     return true;

@@ -13,6 +13,7 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include "base/time.h"
+#include "rocks/flush_progress.h"
 
 namespace ringfort::rocks {
 
@@ -37,8 +38,9 @@ class FlushPolicy {
   };
 
   /// `memory` counts what all memtables take; `bytes_max` is what they may.
-  FlushPolicy(std::shared_ptr<const rocksdb::WriteBufferManager> memory, std::uint64_t bytes_max)
-      : memory_(std::move(memory)), bytes_max_(bytes_max) {}
+  FlushPolicy(std::shared_ptr<const rocksdb::WriteBufferManager> memory,
+              std::shared_ptr<const FlushProgress> progress, std::uint64_t bytes_max)
+      : memory_(std::move(memory)), progress_(std::move(progress)), bytes_max_(bytes_max) {}
 
   void Add(Member* member);
   void Remove(Member* member);
@@ -65,9 +67,7 @@ class FlushPolicy {
   /// compactions that follow write about 4 MiB a second. Not on a loop.
   [[nodiscard]] Duration FlushEarly();
   /// Flushes do not keep up: what is applied must wait for them.
-  [[nodiscard]] bool IsExhausted() const {
-    return Freeable(memory_->memory_usage()) >= 2 * bytes_max_;
-  }
+  [[nodiscard]] bool IsExhausted() const;
 
  private:
   /// In writes: of all members together, and of one that is flushed for that.
@@ -90,6 +90,7 @@ class FlushPolicy {
   void OnMembersChanged();
 
   const std::shared_ptr<const rocksdb::WriteBufferManager> memory_;
+  const std::shared_ptr<const FlushProgress> progress_;
   const std::uint64_t bytes_max_;
   std::atomic<std::uint64_t> unflushed_bytes_{0};
   std::atomic<std::uint64_t> unflushed_writes_{0};

@@ -31,7 +31,8 @@ constexpr std::size_t kMemtablesBytesNever = std::size_t{1} << 50;
 constexpr std::array kLevel0Triggers = {3, 4, 5, 7};
 
 rocksdb::DBOptions NodeOptions(const Options& options,
-                               std::shared_ptr<rocksdb::WriteBufferManager> write_buffers) {
+                               std::shared_ptr<rocksdb::WriteBufferManager> write_buffers,
+                               std::shared_ptr<FlushProgress> progress) {
   rocksdb::DBOptions db;
   db.write_buffer_manager = std::move(write_buffers);
   // One flush, one compaction: a node's loops come first. With more, RocksDB 7 may stop writes for
@@ -53,8 +54,9 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   db.writable_file_max_buffer_size = db.bytes_per_sync;
   if (options.background_bytes_per_second > 0) {
     db.rate_limiter = std::make_shared<BackgroundLimiter>(
-        static_cast<std::int64_t>(options.background_bytes_per_second));
+        static_cast<std::int64_t>(options.background_bytes_per_second), progress);
   }
+  db.listeners.push_back(std::move(progress));
   db.compaction_readahead_size = 2 * kMiB;
   db.max_manifest_file_size = 64 * kMiB;
   db.statistics = ReadWatch::MakeStatistics();
@@ -111,7 +113,8 @@ int CacheShardBits(std::uint64_t cache_bytes) {
 
 Budgets::Budgets(const Options& options)
     : write_buffers(std::make_shared<rocksdb::WriteBufferManager>(kMemtablesBytesNever)),
-      flushes(std::make_unique<FlushPolicy>(write_buffers, options.write_buffer_bytes)),
+      progress(std::make_shared<FlushProgress>()),
+      flushes(std::make_unique<FlushPolicy>(write_buffers, progress, options.write_buffer_bytes)),
       reads(std::make_shared<BadSectors>(options.file_system)),
       names(std::make_shared<ListedDirectory>(reads, options.dir)),
       writes(std::make_shared<PatientWrites>(std::make_shared<NoOptionsFiles>(names), options.dir,
@@ -123,7 +126,7 @@ Budgets::Budgets(const Options& options)
       env(rocksdb::NewCompositeEnv(std::make_shared<SharedDirectories>(
           std::make_shared<DurableLinks>(writes, options.dir)))),
       trash(writes),
-      db(NodeOptions(options, write_buffers)),
+      db(NodeOptions(options, write_buffers, progress)),
       column_family(ReplicaOptions(options, cache)) {
   db.env = env.get();
   db.sst_file_manager = trash.manager();

@@ -37,9 +37,10 @@ struct Options {
   std::uint64_t block_cache_bytes = std::uint64_t{512} << 20;
   /// Without it, ReadDepth::kPageCache goes no further than kMemory.
   bool page_cache_reads = true;
-  /// All memtables together. At this size the largest is flushed; at twice this size Apply waits or
-  /// answers kOverloaded. An idle replica takes 2 KiB of it (and 66 KiB beside it), one with a
-  /// few writes 10 KiB.
+  /// All memtables together. At this size the largest is flushed. At 1.5 times this size Apply
+  /// waits or answers kOverloaded. What the running flush has written comes on top, up to twice
+  /// this size; that is only known with `background_bytes_per_second`. An idle replica takes 2 KiB
+  /// of it (and 66 KiB beside it), one with a few writes 10 KiB.
   std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;
   /// Data files held open at a time; the rest are opened again when needed. (A node's follows from
   /// what its process may open: server/descriptors.h.)
@@ -81,6 +82,7 @@ struct Budgets {
 
   /// Counts what the memtables take.
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers;
+  std::shared_ptr<FlushProgress> progress;
   std::unique_ptr<FlushPolicy> flushes;
   std::shared_ptr<BadSectors> reads;
   std::shared_ptr<ListedDirectory> names;

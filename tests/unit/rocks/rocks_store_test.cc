@@ -386,12 +386,12 @@ TEST(RocksStore, MemoryForWritesIsBounded) {
       }
       ASSERT_TRUE(applied.ok()) << applied.ToString();
     }
-    ASSERT_TRUE(!slow_disk || index <= 5) << "2.4 MB were taken, and nothing was flushed";
+    ASSERT_TRUE(!slow_disk || index <= 4) << "2 MB were taken, and nothing was flushed";
   }
   for (const auto& data : shards) EXPECT_GE(data->flushed_applied().value(), At(50));
 }
 
-// Decision 0066. Eight flushes of 0.25 s each wait, and the shard's own would be the ninth.
+// Decision 0066. Many flushes of 0.25 s each wait, and the shard's own would be the last.
 TEST(RocksStore, AWriteThatLacksMemoryDoesNotWaitForAllFlushes) {
   const ScratchDir scratch;
   Options options = scratch.options();
@@ -408,10 +408,54 @@ TEST(RocksStore, AWriteThatLacksMemoryDoesNotWaitForAllFlushes) {
   const Mutation put{.key = "k", .value = std::string(256 << 10, 'x')};
   std::size_t filled = 0;
   while (shards[filled]->Apply({put}, At(1), /*may_wait=*/false).ok()) ASSERT_LT(++filled, 31U);
-  ASSERT_GE(filled, 7U);
+  ASSERT_GE(filled, 6U);
+  // These two take what the pieces of the first flush allow (decision 0091).
+  for (const std::size_t next : {filled, filled + 1}) {
+    ASSERT_TRUE(shards.at(next)->Apply({put}, At(1), /*may_wait=*/true).ok());
+  }
   ASSERT_TRUE(shards.back()->Apply({put}, At(2), /*may_wait=*/true).ok());
   EXPECT_EQ(shards.front()->flushed_applied().value(), At(1));
   EXPECT_LT(shards[filled - 1]->flushed_applied().value(), At(1));
+}
+
+// Decision 0091. The first flush takes 8 s.
+TEST(RocksStore, WritesThatLackMemoryKeepThePaceOfAFlush) {
+  const ScratchDir scratch;
+  std::mutex disk;
+  Options options = scratch.options();
+  options.write_buffer_bytes = 8 << 20;
+  options.background_bytes_per_second = 256 << 10;
+  options.before_flush = [&disk] { const std::lock_guard wait(disk); };
+  const auto store = Open(options);
+  std::vector<ShardStore::Name> names;
+  for (std::uint32_t shard = 0; shard < 8; ++shard)
+    names.push_back({ShardId(shard), Generation(1)});
+  ASSERT_TRUE(store->Create(names).ok());
+  std::vector<std::shared_ptr<ShardData>> shards;
+  for (const ShardStore::Name& name : names) shards.push_back(store->Open(name).value());
+  // One shard after the other gets the 2 MiB at which it is flushed.
+  std::uint64_t puts = 0;
+  const auto put_next = [&](std::chrono::seconds patience) {
+    const Mutation next{.key = std::to_string(puts), .value = std::string(128 << 10, 'x')};
+    ShardData& data = *shards.at(puts / 16);
+    const Applied mark = At(puts + 1);
+    const auto is_taken = [&] {
+      return data.applied() == mark || data.Apply({next}, mark, /*may_wait=*/false).ok();
+    };
+    if (!Await(is_taken, patience)) return false;
+    ++puts;
+    return true;
+  };
+  std::unique_lock slow_disk(disk);
+  while (put_next(std::chrono::seconds(1))) ASSERT_LE(puts, 97U) << "beyond 12 MiB";
+  const std::uint64_t without_flush = puts;
+  ASSERT_GE(without_flush, 90U);
+
+  slow_disk.unlock();
+  const auto began = std::chrono::steady_clock::now();
+  while (puts < without_flush + 4) ASSERT_TRUE(put_next(std::chrono::seconds(30)));
+  EXPECT_EQ(shards.front()->flushed_applied().value(), Applied{});
+  EXPECT_GT(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(500));
 }
 
 TEST(RocksStore, EmptyMemtablesDoNotFillTheMemoryForWrites) {
