@@ -336,7 +336,8 @@ TEST_F(DiskTrouble, AMapThatIsBeingOpenedHoldsUpOnlyItsOwnOpeners) {
   EXPECT_EQ(first->applied(), At(1));
 }
 
-// The apply of one replica begins the flush of a larger one. Or a snapshot replaces its state.
+// [node.loop-writes]. The apply of one replica begins the flush of a larger one. Or a snapshot
+// replaces its state.
 TEST_F(DiskTrouble, NoLoopWaitsForAScanThatOpensATable) {
   Open();
   // RocksDB opens 16 tables at a start, and the others when they are read.
