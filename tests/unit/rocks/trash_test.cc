@@ -60,7 +60,11 @@ class TrashTest : public testing::Test {
     chores.Start();
     loop.FireAfter(2000);
     EXPECT_TRUE(store_->Drop(name_).ok());
-    EXPECT_TRUE(Await([&] { return watch_->bytes > 0; }, std::chrono::seconds(60)));
+    const auto is_removed = [&] {
+      store_->FinishDrops();  // As the next chore would: the flush may not have been over.
+      return watch_->bytes > 0;
+    };
+    EXPECT_TRUE(Await(is_removed, std::chrono::seconds(60)));
     return watch_->bytes;
   }
 
