@@ -43,6 +43,18 @@ std::unique_ptr<RocksStore> Open(const Options& options) {
   return *std::move(store);
 }
 
+/// New ones, numbered from 0, and open.
+std::vector<std::shared_ptr<ShardData>> MakeShards(RocksStore* store, std::uint32_t count) {
+  std::vector<ShardStore::Name> names;
+  for (std::uint32_t shard = 0; shard < count; ++shard) {
+    names.push_back({ShardId(shard), Generation(1)});
+  }
+  EXPECT_TRUE(store->Create(names).ok());
+  std::vector<std::shared_ptr<ShardData>> shards;
+  for (const ShardStore::Name& name : names) shards.push_back(store->Open(name).value());
+  return shards;
+}
+
 Status OpenError(const Options& options) {
   return RocksStore::Open(options).status();
 }
@@ -398,12 +410,7 @@ TEST(RocksStore, AWriteThatLacksMemoryDoesNotWaitForAllFlushes) {
   options.write_buffer_bytes = 1 << 20;
   options.background_bytes_per_second = 1 << 20;
   const auto store = Open(options);
-  std::vector<ShardStore::Name> names;
-  for (std::uint32_t shard = 0; shard < 32; ++shard)
-    names.push_back({ShardId(shard), Generation(1)});
-  ASSERT_TRUE(store->Create(names).ok());
-  std::vector<std::shared_ptr<ShardData>> shards;
-  for (const ShardStore::Name& name : names) shards.push_back(store->Open(name).value());
+  const auto shards = MakeShards(store.get(), 32);
   ASSERT_TRUE(shards.back()->Apply({{.key = "k", .value = "v"}}, At(1), true).ok());
   const Mutation put{.key = "k", .value = std::string(256 << 10, 'x')};
   std::size_t filled = 0;
@@ -427,12 +434,7 @@ TEST(RocksStore, WritesThatLackMemoryKeepThePaceOfAFlush) {
   options.background_bytes_per_second = 256 << 10;
   options.before_flush = [&disk] { const std::lock_guard wait(disk); };
   const auto store = Open(options);
-  std::vector<ShardStore::Name> names;
-  for (std::uint32_t shard = 0; shard < 8; ++shard)
-    names.push_back({ShardId(shard), Generation(1)});
-  ASSERT_TRUE(store->Create(names).ok());
-  std::vector<std::shared_ptr<ShardData>> shards;
-  for (const ShardStore::Name& name : names) shards.push_back(store->Open(name).value());
+  const auto shards = MakeShards(store.get(), 8);
   // One shard after the other gets the 2 MiB at which it is flushed.
   std::uint64_t puts = 0;
   const auto put_next = [&](std::chrono::seconds patience) {
@@ -463,12 +465,7 @@ TEST(RocksStore, EmptyMemtablesDoNotFillTheMemoryForWrites) {
   Options options = scratch.options();
   options.write_buffer_bytes = 64 << 10;
   const auto store = Open(options);
-  std::vector<ShardStore::Name> names;
-  for (std::uint32_t shard = 0; shard < 80; ++shard)
-    names.push_back({ShardId(shard), Generation(1)});
-  ASSERT_TRUE(store->Create(names).ok());
-  std::vector<std::shared_ptr<ShardData>> shards;
-  for (const ShardStore::Name& name : names) shards.push_back(store->Open(name).value());
+  const auto shards = MakeShards(store.get(), 80);
   const Status applied = shards[0]->Apply({{.key = "k", .value = "v"}}, At(1), /*may_wait=*/false);
   EXPECT_TRUE(applied.ok()) << applied.ToString();
 }
