@@ -10,10 +10,8 @@
 namespace ringfort::rocks {
 namespace {
 
-// A replica with more is flushed whatever the others have: what it has not flushed is replayed at
-// the next start.
 constexpr std::uint64_t kMemberBytesMin = std::uint64_t{256} << 10;
-constexpr std::uint64_t kMemberBytesMax = std::uint64_t{32} << 20;
+constexpr std::uint64_t kMemberBytesUsual = std::uint64_t{32} << 20;
 // RocksDB takes so many in a few milliseconds, for which a scan or a large write of the shard
 // waits.
 constexpr std::uint64_t kRecentBytesMax = std::uint64_t{512} << 10;
@@ -33,6 +31,12 @@ constexpr std::uint64_t kBusyWritesMin = 16'000;
 // below a smaller one there are further levels to write.
 constexpr std::uint64_t kFlushesPerCompaction = 4;
 constexpr std::uint64_t kEarlyBytesPerSecond = std::uint64_t{4} << 20;
+
+// A replica with more is flushed whatever the others have: what it has not flushed is replayed at
+// the next start. With less than an eighth of the budget, it could reach kMemtablesMax.
+std::uint64_t MemberBytesMax(std::uint64_t bytes_max) {
+  return std::max(std::clamp(bytes_max / 4, kMemberBytesMin, kMemberBytesUsual), bytes_max / 8);
+}
 
 Duration PauseAfterEarlyFlush(std::uint64_t size_bytes) {
   const std::uint64_t rewritten = std::min(size_bytes, kBaseLevelBytesMax) / kFlushesPerCompaction;
@@ -69,18 +73,15 @@ bool FlushPolicy::IsOverBudget() const {
          (growing >= bytes_max_ / 2 && Freeable(memory_->memory_usage()) >= bytes_max_);
 }
 
-// A flush frees its memory all at once, at its end. So writes stop early, and get back from the
-// last quarter of the memory what the running flush has written (decision 0091).
+// A flush frees its memory all at once, at its end. So writes stop early, and get the last
+// quarter of the memory bit by bit, as the running flush goes on (decision 0091).
 bool FlushPolicy::IsExhausted() const {
   const std::uint64_t paced = bytes_max_ / 2;
-  return Freeable(memory_->memory_usage()) >=
-         2 * bytes_max_ - paced + std::min(paced, progress_->bytes());
+  return Freeable(memory_->memory_usage()) >= 2 * bytes_max_ - paced + progress_->EarnedOf(paced);
 }
 
 bool FlushPolicy::IsDue(const Member* member) {
-  if (member->unflushed_bytes() >= std::clamp(bytes_max_ / 4, kMemberBytesMin, kMemberBytesMax)) {
-    return true;
-  }
+  if (member->unflushed_bytes() >= MemberBytesMax(bytes_max_)) return true;
   if (!IsOverBudget()) return IsDueByWrites(member);
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock.owns_lock()) return false;  // One is being chosen.

@@ -37,6 +37,10 @@ class FlushPolicy {
     ~Member() = default;
   };
 
+  /// With so many memtables of one replica that wait for their flush, RocksDB stops the writes of
+  /// all; with one less it slows them down. Memory runs out first: 16 full ones take all there is.
+  static constexpr int kMemtablesMax = 20;
+
   /// `memory` counts what all memtables take; `bytes_max` is what they may.
   FlushPolicy(std::shared_ptr<const rocksdb::WriteBufferManager> memory,
               std::shared_ptr<const FlushProgress> progress, std::uint64_t bytes_max)

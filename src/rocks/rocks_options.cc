@@ -89,8 +89,7 @@ rocksdb::ColumnFamilyOptions ReplicaOptions(const Options& options,
   family.write_buffer_size = kMemtableBytesNever;
   family.memtable_insert_with_hint_prefix_extractor = std::make_shared<InsertHints>();
   family.table_properties_collector_factories.push_back(std::make_shared<EndTimesCollectors>());
-  // A stall of one column family stalls all: leave room before it comes to that.
-  family.max_write_buffer_number = 4;
+  family.max_write_buffer_number = FlushPolicy::kMemtablesMax;
   family.level_compaction_dynamic_level_bytes = true;
   family.target_file_size_base = options.table_bytes;
   family.max_bytes_for_level_base = options.base_level_bytes;

@@ -38,9 +38,9 @@ struct Options {
   /// Without it, ReadDepth::kPageCache goes no further than kMemory.
   bool page_cache_reads = true;
   /// All memtables together. At this size the largest is flushed. At 1.5 times this size Apply
-  /// waits or answers kOverloaded. What the running flush has written comes on top, up to twice
-  /// this size; that is only known with `background_bytes_per_second`. An idle replica takes 2 KiB
-  /// of it (and 66 KiB beside it), one with a few writes 10 KiB.
+  /// waits or answers kOverloaded. That limit rises to twice this size as the running flush goes
+  /// on, which is only known with `background_bytes_per_second`. An idle replica takes 2 KiB of it
+  /// (and 66 KiB beside it), one with a few writes 10 KiB.
   std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;
   /// Data files held open at a time; the rest are opened again when needed. (A node's follows from
   /// what its process may open: server/descriptors.h.)

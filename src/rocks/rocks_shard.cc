@@ -107,6 +107,7 @@ RocksShard::~RocksShard() {
   const std::lock_guard lock(applying_);  // Neither of the two begins a flush meanwhile.
   place_.flushes->Remove(this);           // First: TryFlush wakes the drainer.
   place_.drainer->Remove(this);
+  place_.progress->Forget(place_.family->GetID());
   place_.flushes->CountReplayed(-recent_.replayed_bytes() - sealed_.replayed_bytes());
 }
 

@@ -21,6 +21,7 @@
 #include "rocks/deleted_ranges.h"
 #include "rocks/drainer.h"
 #include "rocks/flush_policy.h"
+#include "rocks/flush_progress.h"
 #include "rocks/patient_writes.h"
 #include "rocks/recent_writes.h"
 #include "rocks/replay_watch.h"
@@ -36,6 +37,7 @@ struct ShardPlace {
   rocksdb::DB* db;
   rocksdb::ColumnFamilyHandle* family;
   FlushPolicy* flushes;
+  FlushProgress* progress;
   const PatientWrites* writes;
   WriteGate* gate;
   BatchWriter* writer;

@@ -89,6 +89,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
         RocksShard::Open({.db = db_.get(),
                           .family = family.handle,
                           .flushes = budgets_.flushes.get(),
+                          .progress = budgets_.progress.get(),
                           .writes = budgets_.writes.get(),
                           .gate = &gate_,
                           .writer = &writer_,

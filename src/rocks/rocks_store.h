@@ -120,6 +120,10 @@ class RocksStore : public storage::ShardStore {
   /// Two of these figures, for a fraction of the work with many shards. Thread-safe.
   [[nodiscard]] std::uint64_t PendingCompactionBytes() const;
   [[nodiscard]] bool IsWriteStopped() const;
+  /// RocksDB has stopped them, or they lack memory. Thread-safe.
+  [[nodiscard]] bool DoWritesWait() const {
+    return budgets_.flushes->IsExhausted() || IsWriteStopped();
+  }
   /// How many files all maps have, by their level. Thread-safe.
   [[nodiscard]] std::vector<std::uint64_t> FilesByLevel() const;
 

@@ -101,8 +101,8 @@ Status RocksShard::WriteLast(bool may_wait) {
 }
 
 Status RocksShard::BeginFlush(bool may_wait) {
-  // It would wait behind the others for room on the disk; and at the fourth memtable that waits,
-  // RocksDB stops the writes of all shards, and with them every read of what is committed.
+  // It would wait behind the others for room on the disk; and where many memtables wait, RocksDB
+  // stops the writes of all shards, and with them every read of what is committed.
   if (place_.writes->IsWaiting() && IsFlushing()) {
     return {Code::kOverloaded, "a flush waits for room on the disk (make room there)"};
   }
@@ -112,7 +112,10 @@ Status RocksShard::BeginFlush(bool may_wait) {
   rocksdb::FlushOptions options;
   options.wait = false;
   options.allow_write_stall = true;  // As when RocksDB chooses the moment: this one is as good.
+  const auto bytes = static_cast<std::int64_t>(unflushed_bytes_ - no_change_bytes_);
+  place_.progress->Expect(place_.family->GetID(), bytes);  // First: the flush may begin at once.
   const rocksdb::Status begun = place_.db->Flush(options, place_.family);
+  if (!begun.ok()) place_.progress->Expect(place_.family->GetID(), -bytes);
   if (begun.IsTryAgain()) {
     return {Code::kOverloaded, "flushes are behind (try again once they have caught up)"};
   }

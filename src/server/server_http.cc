@@ -96,7 +96,7 @@ void Server::AddLoadPoint() {
   steps.push_back({"loop", "wait", loop_delay_->Read()});
   load_history_.Add({meter_.Read(), std::move(steps)});
   compaction_behind_bytes_ = shards_->PendingCompactionBytes();
-  writes_stopped_ = shards_->IsWriteStopped();
+  writes_stopped_ = shards_->DoWritesWait();
 }
 
 monitor::Figures Server::Figures() const {

@@ -108,6 +108,12 @@ TEST(Findings, WhatMakesRequestsSlow) {
     sample.reports[0].status->counters.push_back({"compaction_behind_bytes", 40ULL << 30});
     ExpectOne(sample, Severity::kWarning, "the compaction of node 1 is behind", "are to be merged");
   }
+  {
+    Sample sample;
+    sample.reports[0].status->counters.push_back({"writes_stopped", 1});
+    ExpectOne(sample, Severity::kWarning, "the flush or compaction of node 1 is behind",
+              "writes wait for it");
+  }
 }
 
 TEST(Findings, ProtectionThatIsWeakOrEnds) {

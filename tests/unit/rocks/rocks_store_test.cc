@@ -425,39 +425,64 @@ TEST(RocksStore, AWriteThatLacksMemoryDoesNotWaitForAllFlushes) {
   EXPECT_LT(shards[filled - 1]->flushed_applied().value(), At(1));
 }
 
-// Decision 0091. The first flush takes 8 s.
-TEST(RocksStore, WritesThatLackMemoryKeepThePaceOfAFlush) {
-  const ScratchDir scratch;
-  std::mutex disk;
-  Options options = scratch.options();
-  options.write_buffer_bytes = 8 << 20;
-  options.background_bytes_per_second = 256 << 10;
-  options.before_flush = [&disk] { const std::lock_guard wait(disk); };
-  const auto store = Open(options);
-  const auto shards = MakeShards(store.get(), 8);
-  // One shard after the other gets the 2 MiB at which it is flushed.
-  std::uint64_t puts = 0;
-  const auto put_next = [&](std::chrono::seconds patience) {
-    const Mutation next{.key = std::to_string(puts), .value = std::string(128 << 10, 'x')};
-    ShardData& data = *shards.at(puts / 16);
-    const Applied mark = At(puts + 1);
+/// Decision 0091. Puts of 128 KiB; no flush gets anywhere until `slow_disk_` is let go.
+class WritesThatLackMemory : public testing::Test {
+ protected:
+  /// One shard after the other gets the 2 MiB at which it is flushed.
+  void FillTheMemory(std::uint32_t shards, std::uint64_t flushed_bytes_per_second) {
+    Options options = scratch_.options();
+    options.write_buffer_bytes = 8 << 20;
+    options.background_bytes_per_second = flushed_bytes_per_second;
+    options.before_flush = [this] { const std::lock_guard wait(disk_); };
+    store_ = Open(options);
+    shards_ = MakeShards(store_.get(), shards);
+    slow_disk_ = std::unique_lock(disk_);
+    ASSERT_FALSE(store_->DoWritesWait());
+    while (PutNext(std::chrono::seconds(1))) ASSERT_LE(puts_, 97U) << "beyond 12 MiB";
+    ASSERT_GE(puts_, 90U);
+    ASSERT_FALSE(store_->IsWriteStopped());
+    ASSERT_TRUE(store_->DoWritesWait());
+  }
+  /// How long so many further puts take once the disk is back.
+  std::chrono::nanoseconds TimeOf(int puts) {
+    const auto began = std::chrono::steady_clock::now();
+    slow_disk_.unlock();
+    for (int i = 0; i < puts; ++i) EXPECT_TRUE(PutNext(std::chrono::seconds(30)));
+    return std::chrono::steady_clock::now() - began;
+  }
+  bool PutNext(std::chrono::seconds patience) {
+    const Mutation next{.key = std::to_string(puts_), .value = std::string(128 << 10, 'x')};
+    ShardData& data = *shards_.at(puts_ / 16 % shards_.size());
+    const Applied mark = At(puts_ + 1);
     const auto is_taken = [&] {
       return data.applied() == mark || data.Apply({next}, mark, /*may_wait=*/false).ok();
     };
     if (!Await(is_taken, patience)) return false;
-    ++puts;
+    ++puts_;
     return true;
-  };
-  std::unique_lock slow_disk(disk);
-  while (put_next(std::chrono::seconds(1))) ASSERT_LE(puts, 97U) << "beyond 12 MiB";
-  const std::uint64_t without_flush = puts;
-  ASSERT_GE(without_flush, 90U);
+  }
 
-  slow_disk.unlock();
-  const auto began = std::chrono::steady_clock::now();
-  while (puts < without_flush + 4) ASSERT_TRUE(put_next(std::chrono::seconds(30)));
-  EXPECT_EQ(shards.front()->flushed_applied().value(), Applied{});
-  EXPECT_GT(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(500));
+  const ScratchDir scratch_;
+  std::mutex disk_;
+  std::unique_ptr<RocksStore> store_;
+  std::vector<std::shared_ptr<ShardData>> shards_;
+  std::unique_lock<std::mutex> slow_disk_;
+  std::uint64_t puts_ = 0;
+};
+
+// The first flush takes 8 s.
+TEST_F(WritesThatLackMemory, KeepThePaceOfAFlush) {
+  ASSERT_NO_FATAL_FAILURE(FillTheMemory(8, 256 << 10));
+  EXPECT_GT(TimeOf(4), std::chrono::milliseconds(500));
+  EXPECT_EQ(shards_.front()->flushed_applied().value(), Applied{});
+}
+
+// The run: RocksDB stopped all writes at a shard's fourth memtable. Without that stop, they used up
+// their memory in the first part of a long flush, and stood still for the rest.
+TEST_F(WritesThatLackMemory, GoOnUntilALongFlushEnds) {
+  ASSERT_NO_FATAL_FAILURE(FillTheMemory(1, 4 << 20));
+  // 2 MiB are flushed first, and then 10 or more. The puts take those 2, and 3.5 of the last 4.
+  EXPECT_GT(TimeOf(44), std::chrono::seconds(2));
 }
 
 TEST(RocksStore, EmptyMemtablesDoNotFillTheMemoryForWrites) {

@@ -36,7 +36,7 @@ class StoreFigures : public testing::Test {
   /// Until the lock is let go. `before_flush` has to wait for disk_.
   std::unique_lock<std::mutex> SlowWritesDown() {
     std::unique_lock slow_disk(disk_);
-    for (int memtable = 0; memtable < 3; ++memtable) {
+    for (int memtable = 0; memtable < FlushPolicy::kMemtablesMax - 1; ++memtable) {
       Put();
       std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
     }
@@ -103,7 +103,7 @@ TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
   options.before_flush = [this] { const std::lock_guard wait(disk_); };
   Open(options);
   std::unique_lock slow_disk(disk_);  // Only now: a new store flushes, too.
-  for (int memtable = 0; memtable < 4; ++memtable) {
+  for (int memtable = 0; memtable < FlushPolicy::kMemtablesMax; ++memtable) {
     EXPECT_FALSE(store_->IsWriteStopped());
     Put();
     EXPECT_EQ(data_->FlushUntil(std::chrono::steady_clock::now()).code(), Code::kDeadlineExceeded);

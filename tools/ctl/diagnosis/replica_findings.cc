@@ -258,10 +258,11 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool a
     constexpr std::uint64_t kBehindMax = std::uint64_t{16} << 30;
     if (counter.name == "writes_stopped" ||
         (counter.name == "compaction_behind_bytes" && counter.value >= kBehindMax)) {
+      const bool do_wait = counter.name == "writes_stopped";
       findings->push_back(
-          {Severity::kWarning, "the compaction of " + name + " is behind",
-           counter.name == "writes_stopped" ? "writes wait for it"
-                                            : cli::BytesText(counter.value) + " are to be merged",
+          {Severity::kWarning,
+           (do_wait ? "the flush or compaction of " : "the compaction of ") + name + " is behind",
+           do_wait ? "writes wait for it" : cli::BytesText(counter.value) + " are to be merged",
            "give it more of the disk (--background_mb_per_s), or write less at once"});
     }
     if (counter.name == "unprotected") {
