@@ -15,7 +15,8 @@ namespace ringfort::rocks {
 /// options to tell that its writes are no longer stalled (SuperVersionContext::Clean). So the last
 /// handle of a dropped family has to outlive the job.
 ///
-/// For a database that runs one flush and one compaction at a time. Thread-safe.
+/// For a database that runs one flush and one compaction at a time. One that closes runs more, and
+/// releases nothing before all have ended. Thread-safe.
 class DroppedFamilies final : public rocksdb::EventListener {
  public:
   /// Takes the handle over.

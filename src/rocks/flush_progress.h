@@ -12,7 +12,7 @@
 namespace ringfort::rocks {
 
 /// One flush runs at a time, on one thread. It takes all memtables of its column family that wait.
-/// Thread-safe.
+/// A store that closes runs more, but applies nothing. Thread-safe.
 class FlushProgress final : public rocksdb::EventListener {
  public:
   /// A memtable of about so many bytes is about to wait for its flush; below 0: it does not, after

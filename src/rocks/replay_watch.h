@@ -1,4 +1,5 @@
-// While a node replays its log, the store's background work waits (decision 0055).
+// While a node replays its log, the store's background work waits (decision 0055). Compactions
+// also wait while it flushes to spare the next start a replay [log.stop-flushes].
 #pragma once
 
 #include <atomic>
@@ -25,12 +26,15 @@ class ReplayWatch final : public rocksdb::EventListener {
   /// A replica has replayed a piece.
   void OnProgress() { ExpectWithin(pause_max_); }
   [[nodiscard]] bool IsUnderWay() const { return Clock::now() < until_.load(); }
+  /// Without a limit of time. They go on all the same while RocksDB holds writes up.
+  void HoldCompactions(bool are_held) { are_held_ = are_held; }
 
   /// RocksDB calls it without its lock.
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& /*info*/) override {
     while (IsUnderWay() && !HoldsWritesUp(db) && pauses_++ < kWaitMax / kLookPause) {
       std::this_thread::sleep_for(kLookPause);
     }
+    while (are_held_ && !HoldsWritesUp(db)) std::this_thread::sleep_for(kLookPause);
   }
 
  private:
@@ -47,6 +51,7 @@ class ReplayWatch final : public rocksdb::EventListener {
   }
 
   std::atomic<std::int64_t> pauses_{0};
+  std::atomic<bool> are_held_{false};
   const Clock::duration pause_max_;
   std::atomic<Clock::time_point> until_{Clock::time_point::min()};
 };

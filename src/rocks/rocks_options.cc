@@ -36,7 +36,7 @@ rocksdb::DBOptions NodeOptions(const Options& options,
   rocksdb::DBOptions db;
   db.write_buffer_manager = std::move(write_buffers);
   // One flush, one compaction: a node's loops come first. With more, RocksDB 7 may stop writes for
-  // good (its pull request 11764). DroppedFamilies counts on it, too.
+  // good (its pull request 11764). DroppedFamilies counts on it, too. Only a close has more.
   db.max_background_jobs = 2;
   db.max_open_files = options.open_files_max;
   // Files are deleted in the background: the end of a loop's read must not unlink one.

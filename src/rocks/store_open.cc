@@ -1,5 +1,7 @@
 // How the store opens its directory, finds out whose it is, and closes it.
+#include <algorithm>
 #include <chrono>
+#include <deque>
 #include <filesystem>
 #include <functional>
 #include <map>
@@ -32,9 +34,12 @@ constexpr std::string_view kFormatKey = "format";
 constexpr std::string_view kFormat = "1";
 /// What an opened store writes beside its manifest: small files, and lines of RocksDB's own log.
 constexpr std::uint64_t kOpeningBytes = std::uint64_t{512} << 10;
-/// At a close, the compaction after such a flush is left to the next start: it would take the time
-/// of the other flushes. To tell RocksDB so costs as much as a small flush.
+/// At a close, such a flush has the disk to itself. And its shard's compactions are turned off, so
+/// that its tables hold up no writes. To tell RocksDB so costs as much as a small flush.
 constexpr std::uint64_t kLargeFlushBytes = std::uint64_t{1} << 20;
+/// Smaller ones mostly wait for their syncs. So many are begun at a time, for so many threads.
+constexpr std::size_t kSmallFlushesMax = 16;
+constexpr int kClosingThreads = 4;
 
 /// Says it in our words when the directory is another's: RocksDB's own error does not.
 Status CheckUnlocked(const std::string& dir) {
@@ -270,12 +275,15 @@ RocksStore::~RocksStore() {
     Unregister(name, family.handle);
     db_->DestroyColumnFamilyHandle(family.handle).PermitUncheckedError();  // Frees memory only.
   }
+  rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/false);
+  replay_->HoldCompactions(false);  // One that was held now ends at once.
   rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/true);
   FinishDrops();
   db_->DestroyColumnFamilyHandle(default_family_).PermitUncheckedError();
   db_->Close().PermitUncheckedError();  // What was to last was flushed and synced before.
 }
 
+// [log.stop-flushes]
 bool RocksStore::FlushBeforeClose() {
   flushed_before_close_ = true;
   const auto deadline = std::chrono::steady_clock::now() + options_.flush_on_close_for;
@@ -285,19 +293,41 @@ bool RocksStore::FlushBeforeClose() {
     if (family.shard != nullptr)
       shards.emplace(family.shard->unflushed_bytes(), family.shard.get());
   }
+  // If RocksDB refuses, they only take longer.
+  db_->SetDBOptions({{"max_background_flushes", std::to_string(kClosingThreads)}})
+      .PermitUncheckedError();
+  replay_->HoldCompactions(true);
+  std::deque<RocksShard*> begun;
   std::size_t flushed = 0;
+  const auto await_all_but = [&](std::size_t count) {
+    for (; begun.size() > count; begun.pop_front()) {
+      if (begun.front()->FlushUntil(deadline).ok()) ++flushed;
+    }
+  };
+  const auto has_room = [this](std::uint64_t bytes) {
+    return FreeBytes(options_.dir) >= bytes + 2 * kLeftFreeBytes;
+  };
   for (const auto& [unflushed_bytes, shard] : shards) {
     if (!health().ok() || std::chrono::steady_clock::now() >= deadline) return false;
     std::uint64_t bytes = 0;
     db_->GetIntProperty(shard->family(), rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
-    // What is not flushed is replayed from the log.
-    if (FreeBytes(options_.dir) < bytes + shard->RecentBytes() + 2 * kLeftFreeBytes) continue;
-    if (unflushed_bytes >= kLargeFlushBytes) {
+    bytes += shard->RecentBytes();
+    const bool is_large = std::max(bytes, unflushed_bytes) >= kLargeFlushBytes;
+    if (!is_large && has_room(kSmallFlushesMax * kLargeFlushBytes)) {
+      await_all_but(kSmallFlushesMax - 1);
+      shard->FlushUntil({}).IgnoreError();  // It only begins.
+      begun.push_back(shard);
+      continue;
+    }
+    await_all_but(0);
+    if (!has_room(bytes)) continue;  // What is not flushed is replayed from the log.
+    if (is_large) {
       db_->SetOptions(shard->family(), {{"disable_auto_compactions", "true"}})
           .PermitUncheckedError();
     }
     if (shard->FlushUntil(deadline).ok()) ++flushed;
   }
+  await_all_but(0);
   return flushed == shards.size();
 }
 

@@ -246,7 +246,7 @@ TEST(RocksStore, ClosingPolitelyFlushes) {
   }
 }
 
-// Closing ran out of time, and the next start replayed for seconds.
+// [log.stop-flushes]. Closing ran out of time, and the next start replayed for seconds.
 TEST(RocksStore, ClosingFlushesTheLargestFirstAndCompactsNothing) {
   const ScratchDir scratch;
   constexpr ShardStore::Name kSmall{ShardId(1), Generation(1)};
@@ -272,6 +272,38 @@ TEST(RocksStore, ClosingFlushesTheLargestFirstAndCompactsNothing) {
   }
   EXPECT_EQ(large_tables, 3);
   EXPECT_EQ(Open(options)->Open(kName).value()->applied(), At(3));
+}
+
+// [log.stop-flushes]. The run: with 1,024 shards, the time ended after half of them.
+TEST(RocksStore, ClosingFlushesSmallShardsSideBySideAndCompactsNothing) {
+  constexpr std::uint32_t kShards = 40;
+  const ScratchDir scratch;
+  std::atomic<int> flushes{-1000};
+  std::atomic<bool> was_alone{false};
+  Options options = scratch.options();
+  options.flush_on_close_for = std::chrono::minutes(2);
+  options.before_flush = [&] {
+    if (++flushes != 1) return;
+    was_alone = !Await([&] { return flushes >= 4; }, std::chrono::seconds(20));
+  };
+  auto store = Open(options);
+  for (const auto& data : MakeShards(store.get(), kShards)) {
+    for (std::uint64_t table = 1; table <= 3; ++table) {  // A third begins a compaction of some.
+      ASSERT_TRUE(data->Flush().ok());
+      ASSERT_TRUE(data->Apply({{.key = "key", .value = "value"}}, At(table), true).ok());
+    }
+  }
+  const std::uint64_t tables = store->FilesByLevel().at(0);
+  flushes = 0;
+  store->EndWaiting();
+  EXPECT_TRUE(store->FlushBeforeClose());
+  EXPECT_FALSE(was_alone);
+  EXPECT_EQ(store->FilesByLevel().at(0), tables + kShards);
+  store.reset();
+  store = Open(options);
+  for (const ShardStore::Name name : store->List()) {
+    EXPECT_EQ(store->Open(name).value()->applied(), At(3));
+  }
 }
 
 TEST(RocksStore, OpeningTwiceGivesTheSameData) {
