@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::uint64_t kMemberBytesMin = std::uint64_t{256} << 10;
 constexpr std::uint64_t kMemberBytesUsual = std::uint64_t{32} << 20;
+// Far below the size at which RocksDB would flush by itself (rocks_options.cc) [log.last-batch].
+constexpr std::uint64_t kMemberBytesMax = std::uint64_t{16} << 30;
 // RocksDB takes so many in a few milliseconds, for which a scan or a large write of the shard
 // waits.
 constexpr std::uint64_t kRecentBytesMax = std::uint64_t{512} << 10;
@@ -34,8 +36,9 @@ constexpr std::uint64_t kEarlyBytesPerSecond = std::uint64_t{4} << 20;
 
 // A replica with more is flushed whatever the others have: what it has not flushed is replayed at
 // the next start. With less than an eighth of the budget, it could reach kMemtablesMax.
-std::uint64_t MemberBytesMax(std::uint64_t bytes_max) {
-  return std::max(std::clamp(bytes_max / 4, kMemberBytesMin, kMemberBytesUsual), bytes_max / 8);
+std::uint64_t DueBytes(std::uint64_t bytes_max) {
+  const std::uint64_t usual = std::clamp(bytes_max / 4, kMemberBytesMin, kMemberBytesUsual);
+  return std::clamp(bytes_max / 8, usual, kMemberBytesMax);
 }
 
 Duration PauseAfterEarlyFlush(std::uint64_t size_bytes) {
@@ -81,7 +84,7 @@ bool FlushPolicy::IsExhausted() const {
 }
 
 bool FlushPolicy::IsDue(const Member* member) {
-  if (member->unflushed_bytes() >= MemberBytesMax(bytes_max_)) return true;
+  if (member->unflushed_bytes() >= DueBytes(bytes_max_)) return true;
   if (!IsOverBudget()) return IsDueByWrites(member);
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock.owns_lock()) return false;  // One is being chosen.

@@ -25,15 +25,20 @@ class FlushProgress final : public rocksdb::EventListener {
   /// This thread uses the disk for so many bytes. Those of other threads than the flush's do not
   /// count.
   void Count(std::uint64_t bytes) {
-    if (flusher_ == std::this_thread::get_id()) written_bytes_ += bytes;
+    if (flusher_ != std::this_thread::get_id()) return;
+    written_bytes_ += bytes;
+    total_bytes_ += bytes;
   }
 
+  /// Of all flushes so far, and of the running one.
+  [[nodiscard]] std::uint64_t total_bytes() const { return total_bytes_; }
   /// The part of `bytes` that the last flush has earned, also after its end: one for each that it
   /// wrote. A larger flush earns them more slowly, the last one at its end.
   [[nodiscard]] std::uint64_t EarnedOf(std::uint64_t bytes) const;
 
  private:
   std::atomic<std::thread::id> flusher_;
+  std::atomic<std::uint64_t> total_bytes_{0};
   std::atomic<std::uint64_t> written_bytes_{0};
   std::atomic<std::uint64_t> expected_bytes_{0};
   std::mutex mutex_;

@@ -94,6 +94,9 @@ class RocksStore : public storage::ShardStore {
 
   /// What flushes and compactions have written.
   [[nodiscard]] const WorkMeter& work() const { return *work_; }
+  /// Since it was opened. It grows during a flush, which may take minutes. Counted only with
+  /// Options::background_bytes_per_second. Thread-safe.
+  [[nodiscard]] std::uint64_t flushed_bytes() const { return budgets_.progress->total_bytes(); }
   /// Deleted entries that reads of ranges had to come past since the store was opened.
   [[nodiscard]] std::uint64_t tombstones_skipped() const { return tombstones_skipped_; }
 

@@ -247,13 +247,18 @@ Server::~Server() {
   node_.reset();
   links_.reset();
   listener_.reset();
-  if (!cuts.empty() && shards_->FlushBeforeClose()) CutLog(cuts);
+  if (!cuts.empty()) FlushAndCutLog(cuts);
   shards_.reset();
   log_.reset();  // Each flush of the shards, as they close too, has synced it first.
 }
 
 // [log.trim]
-void Server::CutLog(const std::vector<node::LogCut>& cuts) {
+void Server::FlushAndCutLog(const std::vector<node::LogCut>& cuts) {
+  if (!shards_->FlushBeforeClose()) {
+    LOG(INFO) << "not every replica could be flushed: nothing is lost, but the next start replays "
+                 "the log and takes longer";
+    return;
+  }
   static constexpr std::chrono::seconds kCutMax{1};
   const auto end = std::chrono::steady_clock::now() + kCutMax;
   const Status status =

@@ -90,7 +90,7 @@ class Server final : private net::RequestHandler {
                                        bool may_trace);
   // server.cc
   Status OpenNode(ring::ClusterConfig config);
-  void CutLog(const std::vector<node::LogCut>& cuts);
+  void FlushAndCutLog(const std::vector<node::LogCut>& cuts);
   [[nodiscard]] node::NodeOptions MakeNodeOptions(std::uint32_t shards) const;
   void OnEvent(const std::string& line) { Say(line, &event_lines_); }
   /// A warning, unless there were many of its kind in this second. Thread-safe.

@@ -122,7 +122,7 @@ monitor::Figures Server::Figures() const {
           .memory = std::move(memory),
           .log_holders = std::move(log_holders),
           .tombstones_skipped = shards_->tombstones_skipped(),
-          .flushed_bytes = shards_->work().flushed_bytes(),
+          .flushed_bytes = shards_->flushed_bytes(),
           .compacted_bytes = shards_->work().compacted_bytes(),
           .files_by_level = shards_->FilesByLevel(),
           .store = std::move(store)};

@@ -128,7 +128,10 @@ TEST(RocksStore, ATableThatIsNotOpenIsNoEmptyValue) {
 
 TEST(RocksStore, TellsWhatItWroteAndPassedOver) {
   const ScratchDir scratch;
-  const std::unique_ptr<RocksStore> store = Open(scratch.options());
+  Options options = scratch.options();
+  options.background_bytes_per_second = 1 << 30;
+  const std::unique_ptr<RocksStore> store = Open(options);
+  const std::uint64_t at_first = store->flushed_bytes();
   ASSERT_TRUE(store->Create({kName}).ok());
   const auto data = *store->Open(kName);
   EXPECT_EQ(store->FilesByLevel().at(0), 0U);
@@ -138,7 +141,7 @@ TEST(RocksStore, TellsWhatItWroteAndPassedOver) {
                   .ok());
   ASSERT_TRUE(data->Flush().ok());
   EXPECT_EQ(store->FilesByLevel().at(0), 1U);
-  EXPECT_GT(store->work().flushed_bytes(), 50U) << "it may be compressed";
+  EXPECT_GT(store->flushed_bytes(), at_first + 50) << "it may be compressed";
   ASSERT_TRUE(data->Apply({{Mutation::Kind::kDelete, "\x01key1", ""}}, At(2), true).ok());
   ASSERT_TRUE(data->Range({.begin = "\x01", .end = "\x02"}, ReadDepth::kDisk).ok());
   EXPECT_EQ(store->tombstones_skipped(), 1U);
@@ -506,6 +509,7 @@ class WritesThatLackMemory : public testing::Test {
 TEST_F(WritesThatLackMemory, KeepThePaceOfAFlush) {
   ASSERT_NO_FATAL_FAILURE(FillTheMemory(8, 256 << 10));
   EXPECT_GT(TimeOf(4), std::chrono::milliseconds(500));
+  EXPECT_GE(store_->flushed_bytes(), 256U << 10) << "or an alert calls the store stuck";
   EXPECT_EQ(shards_.front()->flushed_applied().value(), Applied{});
 }
 
