@@ -44,7 +44,7 @@ class LogCompactor {
     ShardId shard;
     std::shared_ptr<storage::ShardData> data;
     ShardLoop* loop;
-    /// As Raft::HasLongReplay.
+    /// As Replica::HasLongReplay.
     bool replays = false;
     /// Where its log begins.
     LogIndex log_base = {};

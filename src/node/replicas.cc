@@ -180,7 +180,7 @@ void Replicas::Collect(std::function<void(LogCompactor::Shards)> then) {
   GatherReplicas<Shards>(
       services_->loops.front(), loops_.all(),
       [](ShardLoop& loop, const replica::Replica& replica, Shards* shards) {
-        shards->push_back({replica.shard(), replica.data(), &loop, replica.raft().HasLongReplay(),
+        shards->push_back({replica.shard(), replica.data(), &loop, replica.HasLongReplay(),
                            replica.raft().log().base().index});
       },
       [then = std::move(then)](std::vector<Shards> found) { then(Joined(std::move(found))); });

@@ -252,9 +252,9 @@ class Raft {
   /// It has yet to apply committed entries that its log had at its start [log.replay]. Never of a
   /// damaged one, which may not be able to.
   [[nodiscard]] bool IsReplaying() const;
-  /// More than a backlog of such entries is left, committed or not.
-  [[nodiscard]] bool HasLongReplay() const {
-    return applied_ + kBacklogEntriesMax < last_at_start_ && !damaged_;
+  /// How many entries of that log it has yet to apply, committed or not. 0 of a damaged one.
+  [[nodiscard]] std::uint64_t entries_to_replay() const {
+    return applied_ < last_at_start_ && !damaged_ ? last_at_start_ - applied_ : 0;
   }
   [[nodiscard]] bool WasLoggedBeforeStart(LogIndex index) const { return index <= last_at_start_; }
   /// The term in which this follower follows a primary [liveness.follow]: term synced, and the

@@ -6,6 +6,10 @@
 namespace ringfort::replica {
 namespace {
 
+/// With more entries left, a replay is long.
+constexpr std::uint64_t kShortEntriesMax = 1024;
+/// With more on a node, all of its replays are: many short ones take as long as a few long ones.
+constexpr std::uint64_t kShortEntriesOfANodeMax = 64 * kShortEntriesMax;
 /// The pool replays for two, while the next ones are elected.
 constexpr std::int64_t kReplaysAtOnce = 4;
 /// The node's own replays may never end: one of their shards may have no majority.
@@ -14,6 +18,11 @@ constexpr Duration kYieldMax = std::chrono::seconds(2);
 constexpr Duration kYieldPause = std::chrono::milliseconds(40);
 
 }  // namespace
+
+bool ReplaySpread::IsLong() const {
+  const std::uint64_t left = raft_->entries_to_replay();
+  return left > kShortEntriesMax || (left > 0 && replays_->entries() > kShortEntriesOfANodeMax);
+}
 
 bool ReplaySpread::IsPreferred(ReplicaId id) const {
   const auto& voters = raft_->members().voters;
@@ -27,7 +36,7 @@ bool ReplaySpread::ExpectsToLead() const {
 
 void ReplaySpread::Publish(bool is_stopped) {
   if (raft_->primary() != ReplicaId()) knew_primary_ = true;
-  if (!raft_->HasLongReplay() || is_stopped || !ExpectsToLead()) {
+  if (!IsLong() || is_stopped || !ExpectsToLead()) {
     awaited_.reset();
   } else if (awaited_ == nullptr) {
     awaited_ = replays_->Add();
@@ -44,7 +53,7 @@ std::optional<MonotonicTime> ReplaySpread::Yield(const raft::Message& message, M
   if (const auto* request = std::get_if<raft::VoteRequest>(&message.body)) {
     OnVoteRequest(message.from, *request);
   }
-  if (raft_->role() != raft::Role::kPreCandidate || !raft_->HasLongReplay()) return std::nullopt;
+  if (raft_->role() != raft::Role::kPreCandidate || !IsLong()) return std::nullopt;
   const auto* reply = std::get_if<raft::VoteReply>(&message.body);
   if (reply == nullptr || !reply->pre_vote) return std::nullopt;
   if (!reply->granted) {

@@ -16,8 +16,12 @@ class ReplaySpread {
  public:
   /// Both outlive it.
   ReplaySpread(const raft::Raft* raft, const AwaitedReplays* replays)
-      : raft_(raft), replays_(replays) {}
+      : raft_(raft), replays_(replays) {
+    replays_->Expect(raft_->entries_to_replay());
+  }
 
+  /// Whether it has a long replay to do: by its own entries, or by those of its node.
+  [[nodiscard]] bool IsLong() const;
   /// Takes or gives up its place among the node's replays, as the replica stands now.
   void Publish(bool is_stopped);
   [[nodiscard]] bool is_awaited() const { return awaited_ != nullptr; }

@@ -179,6 +179,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   [[nodiscard]] ShardId shard() const { return shard_; }
   [[nodiscard]] const raft::Raft& raft() const { return raft_; }
+  /// As ReplaySpread::IsLong.
+  [[nodiscard]] bool HasLongReplay() const { return replay_spread_.IsLong(); }
   [[nodiscard]] const std::shared_ptr<storage::ShardData>& data() const { return data_; }
   [[nodiscard]] ReplicaId self() const { return raft_.self(); }
   [[nodiscard]] storage::Generation generation() const { return generation_; }

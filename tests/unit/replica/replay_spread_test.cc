@@ -69,6 +69,30 @@ TEST_F(ReplaySpread, NeitherThePreferredNorOneWithAShortReplayYields) {
   EXPECT_TRUE(Stands());
 }
 
+// The run: 1,024 shards had 200 entries each to replay, and one node won 658 of them.
+TEST_F(ReplaySpread, ManyShortReplaysAreLongTogether) {
+  Start(2, 4, 200);
+  lone_->replays.Expect(65'536 - 200);
+  EXPECT_FALSE(lone_->replica().HasLongReplay());
+  lone_->replays.Expect(1);
+  EXPECT_FALSE(Stands());
+  others_.pop_back();
+  EXPECT_TRUE(Stands());
+}
+
+TEST_F(ReplaySpread, AShortOneCountsOnceTheNodeHasManyAndUntilItsLastEntry) {
+  Start(1, 0, 200);
+  EXPECT_EQ(lone_->replays.count(), 0);
+  lone_->replays.Expect(65'536);  // Of replicas that are loaded later.
+  AwaitPreVote();
+  EXPECT_EQ(lone_->replays.count(), 1);
+  lone_->Win();
+  lone_->Acknowledge(2);
+  lone_->Settle();
+  EXPECT_EQ(lone_->replays.count(), 0);
+  EXPECT_FALSE(lone_->replica().HasLongReplay());
+}
+
 // The run: a crash under load left one node's logs shorter. Its shards got primaries four at a
 // time.
 TEST_F(ReplaySpread, NobodyWaitsForAPreferredOneThatIsBehind) {
@@ -87,7 +111,7 @@ TEST_F(ReplaySpread, NobodyWaitsForAPreferredOneThatIsBehind) {
 TEST_F(ReplaySpread, AFailoverDoesNotWait) {
   Start(2, 4);
   FollowNode3();
-  ASSERT_TRUE(lone_->replica().raft().HasLongReplay());
+  ASSERT_TRUE(lone_->replica().HasLongReplay());
   EXPECT_TRUE(Stands());
 }
 
