@@ -57,6 +57,18 @@ class EarlyFlush : public testing::Test {
   Duration pause_{0};
 };
 
+// [log.last-batch]. An eighth of this buffer is more than RocksDB lets a memtable have.
+TEST_F(EarlyFlush, ComesAt16GiBOfOneReplicaWhateverTheBuffer) {
+  Options options = scratch_.options();
+  options.write_buffer_bytes = std::uint64_t{1} << 40;
+  store_.reset();
+  store_ = RocksStore::Open(options).value();
+  Apply(1, (std::uint64_t{16} << 30) / 160, /*puts=*/0);  // So many bytes count for an entry.
+  EXPECT_EQ(Flushed(), Shards{});
+  Apply(1, 1, /*puts=*/0);
+  EXPECT_EQ(Flushed(), Shards{1});
+}
+
 TEST_F(EarlyFlush, TakesTheLongestReplayFirstUntilTheRestIsShort) {
   Apply(1, 90'000);
   Apply(2, 130'000);

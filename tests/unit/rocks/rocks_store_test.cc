@@ -468,11 +468,18 @@ class WritesThatLackMemory : public testing::Test {
     Options options = scratch_.options();
     options.write_buffer_bytes = 8 << 20;
     options.background_bytes_per_second = flushed_bytes_per_second;
-    options.before_flush = [this] { const std::lock_guard wait(disk_); };
+    options.before_flush = [this] {
+      has_begun_ = true;
+      const std::lock_guard wait(disk_);
+    };
     store_ = Open(options);
     shards_ = MakeShards(store_.get(), shards);
     slow_disk_ = std::unique_lock(disk_);
+    has_begun_ = false;
     ASSERT_FALSE(store_->DoWritesWait());
+    // A flush that begins late would take the next memtables along.
+    while (puts_ < 16) ASSERT_TRUE(PutNext(std::chrono::seconds(30)));
+    ASSERT_TRUE(Await([this] { return has_begun_.load(); }, std::chrono::seconds(30)));
     while (PutNext(std::chrono::seconds(1))) ASSERT_LE(puts_, 97U) << "beyond 12 MiB";
     ASSERT_GE(puts_, 90U);
     ASSERT_FALSE(store_->IsWriteStopped());
@@ -499,6 +506,7 @@ class WritesThatLackMemory : public testing::Test {
 
   const ScratchDir scratch_;
   std::mutex disk_;
+  std::atomic<bool> has_begun_{false};
   std::unique_ptr<RocksStore> store_;
   std::vector<std::shared_ptr<ShardData>> shards_;
   std::unique_lock<std::mutex> slow_disk_;
