@@ -100,7 +100,7 @@ Result<std::uint64_t> LogTail::Write(BatchBuilder* batch, bool sync) {
     zeros_end = RoundUpToBlock(zeros_end);
   const std::uint64_t zeros = std::min(zeros_end, segment_->header.segment_bytes) - end;
   Status written = segment_->file.WriteAt(position_, batch->Seal(header, zeros));
-  if (!written.ok()) return written;
+  if (!written.ok()) return note_.NoteFailure(written);  // No sync will follow.
   const std::uint64_t offset = std::exchange(position_, end);
   ++next_batch_;
   if (sync) {
@@ -111,10 +111,7 @@ Result<std::uint64_t> LogTail::Write(BatchBuilder* batch, bool sync) {
 
 Status LogTail::Sync() {
   if (all_synced()) return Status::Ok();
-  if (Status status = segment_->file.Sync(); !status.ok()) {
-    note_.OnFailedSync();
-    return status;
-  }
+  if (Status status = segment_->file.Sync(); !status.ok()) return note_.NoteFailure(status);
   synced_through_ = next_batch_ - 1;
   Note note = note_.note();
   note.synced_through = synced_through_;

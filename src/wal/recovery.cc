@@ -34,8 +34,7 @@ Status SettleLastSegment(Directory& directory, const std::vector<std::string>& n
   if (Status status = file->Sync(); !status.ok()) {
     // The kernel tells it only once: the next start would find all well.
     Result<SyncedNote> note = SyncedNote::Open(directory, /*writable=*/true, disk);
-    if (note.ok()) note->OnFailedSync();
-    return status;
+    return note.ok() ? note->NoteFailure(status) : status;
   }
   file->DropCache();
   return directory.Sync();

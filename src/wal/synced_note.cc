@@ -98,9 +98,15 @@ Status SyncedNote::Write(const Note& note, bool sync) {
   return sync ? file_.Sync() : Status::Ok();
 }
 
-void SyncedNote::OnFailedSync() {
-  if (note_.relaxed_in_boot == 0) return;
-  Write({note_.incarnation, note_.synced_through, /*torn=*/true}, /*sync=*/true).IgnoreError();
+Status SyncedNote::NoteFailure(Status failure) {
+  if (note_.relaxed_in_boot == 0) return failure;
+  const Note torn{note_.incarnation, note_.synced_through, /*torn=*/true};
+  if (Write(torn, /*sync=*/true).ok()) return failure;
+  return {failure.code(),
+          failure.message() +
+              "; with --durability=relaxed the node may have lost writes, and cannot note that "
+              "(reboot its machine before you start it again)",
+          failure.effect()};
 }
 
 }  // namespace ringfort::wal

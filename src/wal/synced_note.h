@@ -52,9 +52,10 @@ class SyncedNote {
   [[nodiscard]] const Note& note() const { return note_; }
   /// Writes the note; `sync` makes it last.
   Status Write(const Note& note, bool sync);
-  /// A sync of the log has failed, so the kernel may drop what it had. Of a relaxed log that was
-  /// acknowledged: it counts as torn from now on, if the disk still takes a note [log.relaxed].
-  void OnFailedSync();
+  /// A write or sync of the log has failed, so the kernel may drop what it had. Of a relaxed log
+  /// that was acknowledged: it counts as torn from now on [log.relaxed]. Returns `failure`; where
+  /// the disk takes no note either, with what the operator must do instead.
+  Status NoteFailure(Status failure);
 
  private:
   SyncedNote(File file, Note note, std::uint64_t turn)

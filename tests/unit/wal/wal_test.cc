@@ -461,6 +461,39 @@ TEST_F(WalTest, RelaxedKnowsThatAFailedSyncMayHaveForgotten) {
   }
 }
 
+// [log.relaxed]. The node ends without a sync, so nobody learns what became of the batches before.
+TEST_F(WalTest, RelaxedKnowsThatItMayHaveForgottenAfterAFailedWrite) {
+  Open(Durability::kRelaxed);
+  ASSERT_TRUE(Append(1).ok());
+  ASSERT_TRUE(wal_->Sync().ok());
+  Image left = LoadImage(dir_);
+  ASSERT_TRUE(Append(2).ok());
+  disk_.failing_write_bytes_min = 64;  // A note is shorter.
+  disk_.write_error = EIO;
+  const Status failed = Append(3);
+  EXPECT_EQ(failed.code(), Code::kIoError);
+  EXPECT_THAT(failed.message(), testing::Not(testing::HasSubstr("reboot")));
+  wal_.reset();
+  disk_.write_error = 0;
+  left.at("synced") = LoadImage(dir_).at("synced");
+  StoreImage(left, dir_);
+  Open(Durability::kRelaxed);
+  EXPECT_TRUE(wal_->TakeRecovery().shards.at(0).hard_state.suspect);
+}
+
+// [log.relaxed]. As on a file system that has turned read-only.
+TEST_F(WalTest, RelaxedAsksForARebootWhereItCannotNoteAFailure) {
+  Open(Durability::kRelaxed);
+  ASSERT_TRUE(Append(1).ok());
+  disk_.write_error = EROFS;
+  EXPECT_THAT(Append(2).message(), testing::HasSubstr("reboot its machine"));
+  wal_.reset();
+  disk_.write_error = 0;
+  ++disk_.boot;
+  Open(Durability::kRelaxed);
+  EXPECT_TRUE(wal_->TakeRecovery().shards.at(0).hard_state.suspect);
+}
+
 // There releases up to 0.11.1 read whether the log was torn.
 TEST_F(WalTest, RelaxedNotesItsBootInTheSixthWord) {
   disk_.boot = 0x0807'0605'0403'0201;
