@@ -71,7 +71,8 @@ void LogCompactor::Look() {
       Status status = FlushAndCompact(shards);
       shards.clear();
       control_->Post([this, again, status = std::move(status)] {
-        if (!status.ok()) on_fatal_(status);
+        // A stop may give a flush up [log.stop-flushes].
+        if (!status.ok() && status.code() != Code::kCancelled) on_fatal_(status);
         again();
       });
     });
@@ -193,8 +194,11 @@ void LogCompactor::SayWhoHolds(const std::set<ShardId>& holders, const Shards& s
 Status LogCompactor::WriteAgainWithoutReplica(std::set<ShardId> holders, const Shards& shards) {
   for (const Kept& kept : shards) holders.erase(kept.shard);
   for (const ShardId shard : holders) {
+    if (stopped_) break;
     const std::size_t before = rewritten_bytes_;
     if (Status status = WriteAgain(shard); !status.ok()) return status;
+    // Else the log might refuse the next one, only because this one still waits.
+    if (Status status = log_->Sync(); !status.ok()) return status;
     if (rewritten_bytes_ == before) control_->Post([this, shard] { on_stuck_(shard); });
   }
   return Status::Ok();

@@ -144,8 +144,7 @@ std::unique_lock<std::mutex> RocksShard::Lock(std::mutex* mutex, bool may_wait) 
 Result<WriteGate::Pass> RocksShard::PassGate(bool may_wait) const {
   if (may_wait) return WriteGate::Pass();
   if (WriteGate::Pass pass = place_.gate->TryPass()) return pass;
-  return Status(Code::kOverloaded,
-                "writes wait for a flush, a compaction or a change of replicas (try again soon)");
+  return Status(Code::kOverloaded, "writes wait for a change of replicas (try again soon)");
 }
 
 bool RocksShard::DeleteFew(const Mutation& range, std::vector<Mutation>* batch,
@@ -227,9 +226,11 @@ Status RocksShard::Write(const std::vector<Mutation>& mutations, bool may_wait) 
             "flushes and compactions are behind (try again once they have caught up)"};
   }
   if (!written.ok()) {
-    const Status error = FinalStatus(written, "apply to " + place_.family->GetName());
+    const Status error = written.IsShutdownInProgress()
+                             ? GivenUp()
+                             : FinalStatus(written, "apply to " + place_.family->GetName());
     place_.errors->Record(error);
-    return error;
+    return place_.errors->health();  // An earlier error may be what has ended its wait.
   }
   writing.SetDone();
   dead_runs_.OnWritten(mutations);

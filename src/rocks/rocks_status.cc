@@ -31,4 +31,10 @@ Status FinalStatus(const rocksdb::Status& error, std::string_view doing) {
           Effect::kUnknown};
 }
 
+Status GivenUp() {
+  return {Code::kCancelled,
+          "the node is stopping, and its flushes or compactions are too far behind (nothing is "
+          "lost: the next start replays the log)"};
+}
+
 }  // namespace ringfort::rocks

@@ -17,4 +17,7 @@ Status ReadStatus(const rocksdb::Status& error, std::string_view doing);
 /// the code is never kCorruption, which is of one replica's data.
 Status FinalStatus(const rocksdb::Status& error, std::string_view doing);
 
+/// kCancelled, of a write or flush for which a stop has no more time [log.stop-flushes].
+Status GivenUp();
+
 }  // namespace ringfort::rocks

@@ -127,7 +127,8 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
 }
 
 void RocksStore::EndWaiting() {
-  closing_ = true;
+  if (closing_.exchange(true)) return;
+  writer_.GiveUpAt(BatchWriter::Clock::now() + options_.flush_on_close_for);
   replay_->ExpectWithin({});
   budgets_.writes->EndWaiting();
 }

@@ -109,7 +109,8 @@ class RocksStore : public storage::ShardStore {
 
   /// The store is to be closed: from now on a write that finds the disk full calls
   /// WriteFailureHooks::on_closed_while_full instead of waiting, and exports and imports end with
-  /// kCancelled. Before anybody waits for those who flush it. Thread-safe.
+  /// kCancelled. So do flushes and writes that still wait after `flush_on_close_for`; of a write
+  /// that is final, as in health(). Before anybody waits for those who flush it. Thread-safe.
   void EndWaiting();
   [[nodiscard]] bool is_closing() const override { return closing_; }
   /// Does now what the destructor would: flushes all maps for which there is room. Whether that
@@ -186,7 +187,7 @@ class RocksStore : public storage::ShardStore {
   TemporaryDirs temporary_;
   ImportRoom import_room_;
   WriteGate gate_;
-  BatchWriter writer_{&gate_};
+  BatchWriter writer_{errors_.get()};
   WaitingScans waiting_scans_;
   Drainer drainer_;
   std::unique_ptr<rocksdb::DB> db_;

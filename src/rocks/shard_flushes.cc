@@ -66,7 +66,8 @@ Status RocksShard::MakeRoom(bool may_wait) {
 }
 
 bool RocksShard::CanFlushesEnd() const {
-  return !place_.writes->IsWaiting() && place_.errors->health().ok();
+  return !place_.writes->IsWaiting() && place_.errors->health().ok() &&
+         !place_.writer->HasGivenUp();
 }
 
 void RocksShard::AwaitFlushesWhileThereIsRoom() const {
@@ -169,13 +170,15 @@ Status RocksShard::Flush() {
 // without its marks.
 Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
   auto pause = kFlushLookPauseMin;
-  const auto wait = [&pause, end] {
-    if (std::chrono::steady_clock::now() >= end) return false;
+  const auto wait = [this, &pause, end]() -> Status {
+    if (std::chrono::steady_clock::now() >= end) {
+      return {Code::kDeadlineExceeded, "the flush takes longer than it may"};
+    }
+    if (place_.writer->HasGivenUp()) return GivenUp();
     std::this_thread::sleep_for(pause);
     pause = std::min(2 * pause, kFlushLookPauseMax);
-    return true;
+    return {};
   };
-  const Status late(Code::kDeadlineExceeded, "the flush takes longer than it may");
   // Of a mark that is new: once it is flushed, so is all that was applied by then. A shard that is
   // written to all the time is always flushing something.
   std::optional<Applied> awaited;
@@ -188,7 +191,7 @@ Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
     if (!begun && status.code() != Code::kOverloaded) return status;
     if (written_ != before) awaited = written_;
     lock.unlock();
-    if (!begun && !wait()) return late;
+    if (Status waited = begun ? Status() : wait(); !waited.ok()) return waited;
   }
   while (IsFlushing()) {
     if (Status health = place_.errors->health(); !health.ok()) return health;
@@ -196,7 +199,7 @@ Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
       const Result<Applied> flushed = flushed_applied();
       if (flushed.ok() && *flushed >= *awaited) return {};
     }
-    if (!wait()) return late;
+    if (Status waited = wait(); !waited.ok()) return waited;
   }
   return place_.errors->health();
 }

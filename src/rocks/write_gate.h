@@ -8,11 +8,10 @@
 namespace ringfort::rocks {
 
 /// While RocksDB makes, imports or drops a column family, every write and flush waits until the
-/// manifest is synced, also one with `no_slowdown`. And every flush waits behind a write that
-/// RocksDB slows down or stops [node.loop-writes]. Thread-safe.
+/// manifest is synced, also one with `no_slowdown` [node.loop-writes]. Thread-safe.
 class WriteGate {
  public:
-  /// Lives as long as such a change or write. Waits for those who are passing. Not on a loop.
+  /// Lives as long as such a change. Waits for those who are passing. Not on a loop.
   class Closed {
    public:
     explicit Closed(WriteGate* gate) : gate_(gate) {

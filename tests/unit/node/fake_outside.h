@@ -150,7 +150,10 @@ class ScriptedLog final : public storage::LogStore {
   void Append(std::vector<storage::LogUpdate> /*updates*/, storage::AppendDone done) override {
     done(Status::Ok());
   }
-  Status Sync() override { return Status::Ok(); }
+  Status Sync() override {
+    rewrites_waiting = 0;
+    return Status::Ok();
+  }
   Result<std::vector<raft::Entry>> Read(ShardId /*shard*/, LogIndex /*first*/, LogIndex /*last*/,
                                         std::size_t /*bytes_max*/) override {
     return Status(Code::kNotFound, "nothing is stored here");
@@ -158,6 +161,7 @@ class ScriptedLog final : public storage::LogStore {
   void TruncatePrefix(ShardId /*shard*/, LogIndex /*index*/, Term /*term*/,
                       const raft::Members& /*members*/) override {}
   Result<std::size_t> Relocate(ShardId shard) override {
+    if (rewrites_waiting++ >= 4) return std::size_t{0};
     rewritten.push_back(shard);
     if (shard != changes_meanwhile) usage_now.relocated_bytes += rewritten_bytes;
     return rewritten_bytes;
@@ -177,6 +181,8 @@ class ScriptedLog final : public storage::LogStore {
   std::vector<ShardId> holders_beyond;
   FeatureLevel level_now;
   std::vector<ShardId> rewritten;
+  /// Since the last Sync. As a real log, it takes only a few.
+  int rewrites_waiting = 0;
   /// What each Rewrite says to take.
   std::size_t rewritten_bytes = 10;
   /// Its entries are not written again after all.

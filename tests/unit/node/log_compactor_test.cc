@@ -44,14 +44,14 @@ class CountedData final : public storage::ShardData {
   Status Flush() override {
     ++flushes;
     on_flush();
-    return fails ? Status(Code::kIoError, "no disk") : Status::Ok();
+    return flush_result;
   }
   std::uint64_t size_bytes() const override { return 0; }
 
   storage::Applied flushed;
   int flushes = 0;
   mutable int asked = 0;
-  bool fails = false;
+  Status flush_result;
   std::function<void()> on_flush = [] {};
 };
 
@@ -63,7 +63,7 @@ class LogCompactorTest : public testing::Test {
       kept.push_back({ShardId(i), data_.back(), &shard_loop_});
     }
     compactor_.Start([kept](const auto& then) { then(kept); }, [this] { return work_; },
-                     [](ShardId) {});
+                     [this](ShardId shard) { stuck_.push_back(shard); });
   }
   std::vector<int> Flushes() const {
     std::vector<int> flushes;
@@ -81,6 +81,7 @@ class LogCompactorTest : public testing::Test {
       {NodeId(1), &loop_, {}, &transport_, &log_, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}}};
   std::vector<Status> fatal_;
   std::vector<std::string> said_;
+  std::vector<ShardId> stuck_;
   std::uint64_t work_ = 0;
   LogCompactor compactor_{LogCompactorOptions{1s, 1000},
                           &loop_,
@@ -274,6 +275,19 @@ TEST_F(LogCompactorTest, WhatNoReplicaHoldsIsWrittenAgainAtOnce) {
   EXPECT_THAT(log_.rewritten, ElementsAre(ShardId(7)));
 }
 
+// The run: the fifth counted as stuck, so its uncommitted entries were applied and its log was cut.
+TEST_F(LogCompactorTest, ManyVoidCopiesAreStuckOnlyIfTheyCannotBeWrittenAgain) {
+  log_.usage_now.bytes = 1001;
+  for (std::uint32_t i = 1; i <= 6; ++i) log_.usage_now.oldest.emplace_back(i);
+  Start(1);
+  loop_.Pass(0s);
+  EXPECT_THAT(log_.rewritten, SizeIs(6));
+  EXPECT_THAT(stuck_, SizeIs(0));
+  log_.rewritten_bytes = 0;
+  loop_.Pass(100ms);
+  EXPECT_THAT(stuck_, SizeIs(6));
+}
+
 TEST_F(LogCompactorTest, ACopyThatKeepsTheLogGrowingIsNamedEachTimeItHasDoubled) {
   log_.usage_now = {2000, {ShardId(7)}};
   Start(1);
@@ -337,10 +351,20 @@ TEST_F(LogCompactorTest, AReplicaThatKeepsTheLogGrowingIsNamedToo) {
 TEST_F(LogCompactorTest, AFailedFlushIsFatal) {
   log_.usage_now = {1001, {ShardId(0)}};
   Start(1);
-  data_[0]->fails = true;
+  data_[0]->flush_result = {Code::kIoError, "no disk"};
   loop_.Pass(0s);
   ASSERT_THAT(fatal_, SizeIs(1));
   EXPECT_EQ(fatal_[0].code(), Code::kIoError);
+}
+
+// [log.stop-flushes]
+TEST_F(LogCompactorTest, AFlushThatAStopGivesUpIsNotFatal) {
+  log_.usage_now = {1001, {ShardId(0)}};
+  Start(1);
+  data_[0]->flush_result = {Code::kCancelled, "the node is stopping"};
+  loop_.Pass(0s);
+  EXPECT_THAT(Flushes(), ElementsAre(1));
+  EXPECT_THAT(fatal_, SizeIs(0));
 }
 
 // The run: SIGTERM waited for up to 512 flushes, one after the other.

@@ -30,16 +30,29 @@ class StoreFigures : public testing::Test {
     ASSERT_TRUE(store_->Create({kName}).ok());
     data_ = std::static_pointer_cast<RocksShard>(store_->Open(kName).value());
   }
+  /// Its flushes wait for disk_.
+  void OpenOnASlowDisk(Options options) {
+    options.before_flush = [this] { const std::lock_guard wait(disk_); };
+    Open(options);
+  }
   void Put() {
     ASSERT_TRUE(data_->Apply({{.key = "key", .value = "value"}}, At(++index_), true).ok());
   }
-  /// Until the lock is let go. `before_flush` has to wait for disk_.
+  /// On a slow disk, until the lock is let go.
   std::unique_lock<std::mutex> SlowWritesDown() {
     std::unique_lock slow_disk(disk_);
     for (int memtable = 0; memtable < FlushPolicy::kMemtablesMax - 1; ++memtable) {
       Put();
       std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
     }
+    return slow_disk;
+  }
+  /// Likewise.
+  std::unique_lock<std::mutex> StopWrites() {
+    std::unique_lock slow_disk = SlowWritesDown();
+    Put();
+    std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
+    EXPECT_TRUE(store_->IsWriteStopped());
     return slow_disk;
   }
   void ExpectFigure(const std::string& name, std::uint64_t value) const {
@@ -99,9 +112,7 @@ TEST_P(ShardsAtOnePace, AreNotAllCompactedAtOnce) {
 INSTANTIATE_TEST_SUITE_P(NewAndAfterAStart, ShardsAtOnePace, testing::Bool());
 
 TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
-  Options options = scratch_.options();
-  options.before_flush = [this] { const std::lock_guard wait(disk_); };
-  Open(options);
+  OpenOnASlowDisk(scratch_.options());
   std::unique_lock slow_disk(disk_);  // Only now: a new store flushes, too.
   for (int memtable = 0; memtable < FlushPolicy::kMemtablesMax; ++memtable) {
     EXPECT_FALSE(store_->IsWriteStopped());
@@ -117,14 +128,8 @@ TEST_F(StoreFigures, TellThatWritesWaitForFlushes) {
 
 // [node.bounded]. The run: four scans took all threads for reads, until the disk was back.
 TEST_F(StoreFigures, FewScansWaitWithTheWrites) {
-  Options options = scratch_.options();
-  options.before_flush = [this] { const std::lock_guard wait(disk_); };
-  Open(options);
-  std::unique_lock slow_disk(disk_);
-  while (!store_->IsWriteStopped()) {
-    Put();
-    std::ignore = data_->FlushUntil(std::chrono::steady_clock::now());
-  }
+  OpenOnASlowDisk(scratch_.options());
+  std::unique_lock slow_disk = StopWrites();
   Put();  // It stays among the recent writes.
   constexpr int kScans = 6;
   storage::RangeQuery query;
@@ -159,13 +164,12 @@ class BehindTheLastBatch final : public storage::MemoryState {
   std::function<void()> once_;
 };
 
-// [node.loop-writes]. The run: RocksDB held a write of the pool up, and a loop that began a flush
+// [node.held-writes]. The run: RocksDB held a write of the pool up, and a loop that began a flush
 // waited behind it.
 TEST_F(StoreFigures, NoLoopWaitsBehindAWriteThatIsHeldUp) {
   Options options = scratch_.options();
-  options.before_flush = [this] { const std::lock_guard wait(disk_); };
   options.background_bytes_per_second = 16 << 10;  // Also the rate of writes that are slowed down.
-  Open(options);
+  OpenOnASlowDisk(options);
   const storage::ShardStore::Name name{ShardId(2), storage::Generation(1)};
   ASSERT_TRUE(store_->Create({name}).ok());
   const auto on_loop = store_->Open(name).value();
@@ -202,9 +206,8 @@ TEST_F(StoreFigures, NoLoopWaitsBehindAWriteThatIsHeldUp) {
 // paid for them all.
 TEST_F(StoreFigures, RefusedWritesDoNotHoldTheOthersUp) {
   Options options = scratch_.options();
-  options.before_flush = [this] { const std::lock_guard wait(disk_); };
   options.background_bytes_per_second = 1 << 20;
-  Open(options);
+  OpenOnASlowDisk(options);
   std::unique_lock slow_disk = SlowWritesDown();
   const storage::Mutation large{.key = "large", .value = std::string(128 << 10, 'x')};
   for (int refused = 0; refused < 1000;) {  // Two minutes at that rate.
@@ -279,6 +282,86 @@ TEST_F(WithoutCompactions, DataThatAreMarkedDuringAFlushDoNotStopWrites) {
   ASSERT_TRUE(Await([&] { return data_->flushed_applied().value() == At(index_); },
                     std::chrono::seconds(30)));
   EXPECT_FALSE(store_->IsWriteStopped());
+}
+
+/// Level 0 has stopped all writes, and one of the pool waits for that to end.
+class WithAStoppedWrite : public WithoutCompactions {
+ protected:
+  static constexpr storage::ShardStore::Name kOther{ShardId(2), storage::Generation(1)};
+
+  void SetUp() override {
+    WithoutCompactions::SetUp();
+    ASSERT_TRUE(store_->Create({kOther}).ok());
+    MakeTables(rocksdb::ColumnFamilyOptions().level0_stop_writes_trigger);
+    ASSERT_TRUE(store_->IsWriteStopped());
+    write_ = std::async(std::launch::async,
+                        [this] { return data_->Apply({Large()}, At(index_ + 1), true); });
+    ASSERT_EQ(write_.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+  }
+  static storage::Mutation Large() { return {.key = "large", .value = std::string(1 << 20, 'x')}; }
+  /// Its result. If it does not come in time, compactions begin, and the test has failed.
+  Status InTime(std::future<Status> result) {
+    if (result.wait_for(std::chrono::seconds(20)) != std::future_status::ready) {
+      ADD_FAILURE() << "it waits for the compaction";
+      LetCompact();
+    }
+    return result.get();
+  }
+
+  std::future<Status> write_;
+};
+
+// [node.held-writes]. The run: the compaction met damage, and only the mark could end the stop. It
+// waited for a drop, and that for the write.
+TEST_F(WithAStoppedWrite, DropsAndMarksPassIt) {
+  EXPECT_TRUE(InTime(std::async(std::launch::async, [&] { return store_->Drop(kOther); })).ok());
+  EXPECT_TRUE(store_->MarkDamaged(kName, {Code::kCorruption, "for a test"}).ok());
+  EXPECT_TRUE(InTime(std::move(write_)).ok());
+}
+
+// [log.stop-flushes]. The run: a polite stop waited for it, until its watchdog ended the node.
+TEST_F(WithAStoppedWrite, AStopGivesItUpAndFlushesNothingBehindIt) {
+  auto second = std::async(std::launch::async, [this] {
+    return store_->Open(kOther).value()->Apply({Large()}, At(1), true);
+  });
+  EXPECT_EQ(second.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+  store_->EndWaiting();
+  EXPECT_EQ(InTime(std::move(write_)).code(), Code::kCancelled);
+  EXPECT_EQ(InTime(std::move(second)).code(), Code::kCancelled);
+  LetCompact();
+  EXPECT_EQ(data_->Flush().code(), Code::kCancelled);
+  data_.reset();
+  EXPECT_FALSE(store_->FlushBeforeClose());
+  store_.reset();
+  Open(scratch_.options());
+  EXPECT_EQ(data_->applied(), At(index_));
+}
+
+// [log.stop-flushes]. It has nothing to write, so RocksDB refuses only the flush itself.
+TEST_F(StoreFigures, AStopGivesUpAFlushThatWaits) {
+  OpenOnASlowDisk(scratch_.options());
+  std::unique_lock slow_disk = StopWrites();
+  auto flushed = std::async(std::launch::async, [this] { return data_->Flush(); });
+  EXPECT_EQ(flushed.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+  store_->EndWaiting();
+  EXPECT_EQ(flushed.wait_for(std::chrono::seconds(20)), std::future_status::ready);
+  slow_disk.unlock();
+  EXPECT_EQ(flushed.get().code(), Code::kCancelled);
+}
+
+// [log.stop-flushes]
+TEST_F(StoreFigures, AStopWaitsForAHeldWriteWhileItHasTime) {
+  Options options = scratch_.options();
+  options.flush_on_close_for = std::chrono::minutes(1);
+  OpenOnASlowDisk(options);
+  std::unique_lock slow_disk = StopWrites();
+  Put();
+  data_.reset();
+  store_->EndWaiting();
+  auto flushed = std::async(std::launch::async, [this] { return store_->FlushBeforeClose(); });
+  EXPECT_EQ(flushed.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+  slow_disk.unlock();
+  EXPECT_TRUE(flushed.get());
 }
 
 // The run: it flushed at each look. A second later the tables stopped the writes of all shards.
