@@ -283,10 +283,9 @@ RocksStore::~RocksStore() {
   db_->Close().PermitUncheckedError();  // What was to last was flushed and synced before.
 }
 
-// [log.stop-flushes]
+// [log.stop-flushes]. Its time runs since EndWaiting.
 bool RocksStore::FlushBeforeClose() {
   flushed_before_close_ = true;
-  const auto deadline = std::chrono::steady_clock::now() + options_.flush_on_close_for;
   // The time may not be enough for all: first those whose replay would take longest.
   std::multimap<std::uint64_t, RocksShard*, std::greater<>> shards;
   for (const auto& [name, family] : families_) {
@@ -301,14 +300,14 @@ bool RocksStore::FlushBeforeClose() {
   std::size_t flushed = 0;
   const auto await_all_but = [&](std::size_t count) {
     for (; begun.size() > count; begun.pop_front()) {
-      if (begun.front()->FlushUntil(deadline).ok()) ++flushed;
+      if (begun.front()->Flush().ok()) ++flushed;
     }
   };
   const auto has_room = [this](std::uint64_t bytes) {
     return FreeBytes(options_.dir) >= bytes + 2 * kLeftFreeBytes;
   };
   for (const auto& [unflushed_bytes, shard] : shards) {
-    if (!health().ok() || std::chrono::steady_clock::now() >= deadline) return false;
+    if (!health().ok() || writer_.HasGivenUp()) return false;
     std::uint64_t bytes = 0;
     db_->GetIntProperty(shard->family(), rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
     bytes += shard->RecentBytes();
@@ -325,7 +324,7 @@ bool RocksStore::FlushBeforeClose() {
       db_->SetOptions(shard->family(), {{"disable_auto_compactions", "true"}})
           .PermitUncheckedError();
     }
-    if (shard->FlushUntil(deadline).ok()) ++flushed;
+    if (shard->Flush().ok()) ++flushed;
   }
   await_all_but(0);
   return flushed == shards.size();
