@@ -64,6 +64,10 @@ Result<std::unique_ptr<Wal>> Wal::Open(const Options& options) {
   }
   if (!directory.ok()) return directory.status();
   if (Status locked = (*directory)->Lock(); !locked.ok()) return locked;
+  // The kernel tells each descriptor of a failed write once: the pool must not take what the
+  // writer has to hear [log.failed-sync].
+  Result<std::shared_ptr<Directory>> for_pool = Directory::Open(options.dir, *options.disk);
+  if (!for_pool.ok()) return for_pool.status();
   Result<RecoveredLog> log =
       RecoverLog(**directory, options.incarnation, options.expect_existing, *options.disk);
   if (!log.ok()) return log.status();
@@ -75,7 +79,8 @@ Result<std::unique_ptr<Wal>> Wal::Open(const Options& options) {
                       " when it was last opened (a node sets such a log aside at its start, and "
                       "its peers fill it again)");
   }
-  std::unique_ptr<Wal> wal(new Wal(options, std::move(*directory), std::move(*log)));
+  std::unique_ptr<Wal> wal(
+      new Wal(options, std::move(*directory), std::move(*for_pool), std::move(*log)));
   if (Status prepared = wal->PrepareRecovery(); !prepared.ok()) return prepared;
   wal->writer_ = std::thread([raw = wal.get()] {
     StartThread("log");
@@ -84,11 +89,12 @@ Result<std::unique_ptr<Wal>> Wal::Open(const Options& options) {
   return wal;
 }
 
-Wal::Wal(const Options& options, std::shared_ptr<Directory> directory, RecoveredLog log)
+Wal::Wal(const Options& options, std::shared_ptr<Directory> directory,
+         std::shared_ptr<Directory> for_pool, RecoveredLog log)
     : options_(options),
       directory_(std::move(directory)),
       batches_at_open_(log.next_batch - 1),
-      pool_(directory_, *options.disk, options.segment_bytes, std::move(log.spares)),
+      pool_(std::move(for_pool), *options.disk, options.segment_bytes, std::move(log.spares)),
       was_torn_(log.torn),
       tail_(directory_, pool_, std::move(log.note), options.incarnation, log.next_batch,
             // Three slow syncs in a row are no stall.

@@ -110,7 +110,8 @@ class Wal final : public storage::LogStore {
   };
   using Truncations = std::map<ShardId, raft::LogBase>;
 
-  Wal(const Options& options, std::shared_ptr<Directory> directory, struct RecoveredLog log);
+  Wal(const Options& options, std::shared_ptr<Directory> directory,
+      std::shared_ptr<Directory> for_pool, struct RecoveredLog log);
 
   Status PrepareRecovery();
   void Enqueue(Work work);

@@ -95,9 +95,11 @@ int FaultyDisk::Fdatasync(int /*fd*/) {
   return 0;
 }
 
-int FaultyDisk::Fsync(int /*fd*/) {
+int FaultyDisk::Fsync(int fd) {
   std::this_thread::sleep_for(sync_time.load());
-  if (!fails_directory_syncs) return 0;
+  const std::lock_guard lock(mutex_);
+  const bool is_news = has_lost_names && told_of_lost_names_.insert(fd).second;
+  if (!fails_directory_syncs && !is_news) return 0;
   ++failed_directory_syncs;
   failed_directory_syncs.notify_all();
   errno = EIO;

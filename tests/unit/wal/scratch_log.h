@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -76,6 +77,8 @@ class FaultyDisk : public UnsyncedDisk {
   std::atomic<bool> fails_directory_syncs{false};
   /// Waiters are notified.
   std::atomic<int> failed_directory_syncs{0};
+  /// A write of the directory has failed. As in Linux, each descriptor hears of that once.
+  std::atomic<bool> has_lost_names{false};
 
   /// Syncs wait until Release, and the caller until one of them does.
   void Stall();
@@ -87,6 +90,7 @@ class FaultyDisk : public UnsyncedDisk {
   std::condition_variable changed_;
   bool stalling_ = false;
   int waiting_ = 0;
+  std::set<int> told_of_lost_names_;
 };
 
 inline constexpr Incarnation kIncarnation{0x1111, 0x2222};

@@ -258,6 +258,22 @@ void AwaitSpare(const std::string& dir) {
   }
 }
 
+// [log.failed-sync]. What was lost may be the name of the segment that the writer has just begun.
+TEST_F(WalTest, TheWriterHearsOfAFailedDirectorySyncThoughTheHelperHeardFirst) {
+  disk_.free_bytes = SmallLog(dir_, &disk_).segment_bytes;  // No spare is made ahead.
+  Open();
+  ASSERT_TRUE(Append(1).ok());
+  disk_.has_lost_names = true;
+  disk_.free_bytes = std::uint64_t{1} << 40;
+  disk_.failed_directory_syncs.wait(0);
+  const std::size_t one_segment = wal_->usage().bytes;
+  Status status;
+  for (std::uint64_t last = 2; status.ok() && wal_->usage().bytes == one_segment; ++last) {
+    status = Append(last);
+  }
+  EXPECT_EQ(status.code(), Code::kIoError);
+}
+
 // Connections that say nothing had taken them all, and the node ended at its next segment.
 TEST_F(WalTest, TheNextSegmentNeedsNoDescriptor) {
   Open();
