@@ -137,7 +137,13 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
       } else if (flushes < flushes_max) {
         ++rounds;
         ++flushes;
-        if (Status status = kept.data->Flush(); !status.ok()) return status;
+        // The cuts of this round may make the room that a flush waits for [log.cut-without-room].
+        Status status = kept.data->FlushUnlessFull();
+        if (status.code() == Code::kDiskFull) {
+          rounds += kRewritesPerFlush;  // There is no room for those either.
+        } else if (!status.ok()) {
+          return status;
+        }
       }
     }
     auto flushed = kept.data->flushed_applied();

@@ -87,7 +87,8 @@ class RocksShard final : public storage::ShardData,
   [[nodiscard]] storage::Applied applied() const override;
   [[nodiscard]] Result<storage::Applied> flushed_applied() const override;
   Status Flush() override;
-  /// The same, or kDeadlineExceeded at `end`: then it goes on without the caller.
+  Status FlushUnlessFull() override;
+  /// As Flush, or kDeadlineExceeded at `end`: then it goes on without the caller.
   Status FlushUntil(std::chrono::steady_clock::time_point end);
   [[nodiscard]] Status damage() const override {
     // Each tick asks, and the name is two cache misses away.
@@ -213,6 +214,8 @@ class RocksShard final : public storage::ShardData,
   Status WriteLast(bool may_wait);
   /// WriteLast, and from there on a new memtable. Does not wait for the flush.
   Status BeginFlush(bool may_wait);
+  /// As Flush. The wait ends with an error of `may_wait`.
+  Status FlushWhile(const std::function<Status()>& may_wait);
   /// Begins a flush without a wait, or leaves a long list to the drainer first. Then the drainer
   /// begins it, or a later Apply or TryFlush: that one writes what has come meanwhile.
   void FlushSoon(std::unique_lock<std::mutex> applying);

@@ -163,17 +163,31 @@ Result<Applied> RocksShard::flushed_applied() const {
 }
 
 Status RocksShard::Flush() {
-  return FlushUntil(std::chrono::steady_clock::time_point::max());
+  return FlushWhile(Status::Ok);
+}
+
+Status RocksShard::FlushUnlessFull() {
+  const auto has_room = [this]() -> Status {
+    if (!place_.writes->IsWaiting()) return {};
+    return {Code::kDiskFull, "a flush waits for room on the disk (make room there)"};
+  };
+  const Status room = has_room();
+  return room.ok() ? FlushWhile(has_room) : room;
+}
+
+Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
+  return FlushWhile([end]() -> Status {
+    if (std::chrono::steady_clock::now() < end) return {};
+    return {Code::kDeadlineExceeded, "the flush takes longer than it may"};
+  });
 }
 
 // By looking from time to time: to wait inside RocksDB is to flush once more what came meanwhile,
 // without its marks.
-Status RocksShard::FlushUntil(std::chrono::steady_clock::time_point end) {
+Status RocksShard::FlushWhile(const std::function<Status()>& may_wait) {
   auto pause = kFlushLookPauseMin;
-  const auto wait = [this, &pause, end]() -> Status {
-    if (std::chrono::steady_clock::now() >= end) {
-      return {Code::kDeadlineExceeded, "the flush takes longer than it may"};
-    }
+  const auto wait = [this, &pause, &may_wait]() -> Status {
+    if (Status waits = may_wait(); !waits.ok()) return waits;
     if (place_.writer->HasGivenUp()) return GivenUp();
     std::this_thread::sleep_for(pause);
     pause = std::min(2 * pause, kFlushLookPauseMax);

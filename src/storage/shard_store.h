@@ -170,6 +170,9 @@ class ShardData {
 
   /// Writes everything applied so far to files and waits for it. Not on a loop.
   virtual Status Flush() = 0;
+  /// The same, or kDiskFull once any write of the store waits for room. A flush that has begun by
+  /// then goes on without the caller.
+  virtual Status FlushUnlessFull() { return Flush(); }
 
   /// Ok, or kCorruption: an earlier process could not read all of it (ShardStore::MarkDamaged), or
   /// the store itself cannot, which merges files. What is read now may be whole all the same.

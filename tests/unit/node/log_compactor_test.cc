@@ -42,6 +42,10 @@ class CountedData final : public storage::ShardData {
     return flushed;
   }
   Status Flush() override {
+    ADD_FAILURE() << "it would wait for as long as the disk is full";
+    return {};
+  }
+  Status FlushUnlessFull() override {
     ++flushes;
     on_flush();
     return flush_result;
@@ -355,6 +359,26 @@ TEST_F(LogCompactorTest, AFailedFlushIsFatal) {
   loop_.Pass(0s);
   ASSERT_THAT(fatal_, SizeIs(1));
   EXPECT_EQ(fatal_[0].code(), Code::kIoError);
+}
+
+// [log.cut-without-room]
+TEST_F(LogCompactorTest, AFlushWithoutRoomHoldsUpNoCut) {
+  other_.Follow(2, Term(1));
+  other_.loop().Pass(100ms);
+  ASSERT_TRUE(other_.replica().data()->Flush().ok());
+  const auto full = std::make_shared<CountedData>();
+  full->flush_result = {Code::kDiskFull, "no room"};
+  log_.usage_now = {1001, {ShardId(7), LoneLoop::kShard}};
+  Start(0, {{ShardId(7), full, &shard_loop_},
+            {LoneLoop::kShard, other_.replica().data(), &other_.shards()}});
+  loop_.Pass(0s);
+  other_.loop().RunTasks();
+  EXPECT_EQ(other_.raft().log().base().index, LogIndex(1));
+  log_.usage_now.oldest = {ShardId(7)};
+  loop_.Pass(1s);
+  EXPECT_EQ(full->flushes, 2);
+  EXPECT_THAT(log_.rewritten, SizeIs(0)) << "a write might end the node";
+  EXPECT_THAT(fatal_, SizeIs(0));
 }
 
 // [log.stop-flushes]

@@ -424,6 +424,19 @@ TEST_F(DiskTrouble, ATableThatCannotBeMadeWaitsForRoom) {
   EXPECT_EQ(lines, 1);
 }
 
+// [log.cut-without-room]
+TEST_F(DiskTrouble, AFlushGoesOnWithoutACallerWhoDoesNotWaitForRoom) {
+  Open({.on_failed = [](const Status&) { std::abort(); },
+        .on_closed_while_full = [] { std::abort(); },
+        .on_waiting = {}});
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  disk_->full = true;
+  EXPECT_EQ(served_->FlushUnlessFull().code(), Code::kDiskFull);
+  disk_->full = false;
+  EXPECT_TRUE(Await([this] { return served_->flushed_applied().value() == At(1); }, kPatience));
+  EXPECT_TRUE(served_->FlushUnlessFull().ok());
+}
+
 // Else every linearizable read of the shard would wait for room, too (decision 0006).
 TEST_F(DiskTrouble, EntriesAreAppliedWhileAnExportWaitsForRoom) {
   std::atomic<bool> waits{false};
