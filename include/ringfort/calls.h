@@ -349,7 +349,9 @@ struct RecoverShardOptions {
 
 /// What becomes of a call whose node has enough on its way already. How much that is follows, for
 /// each node, from how quickly it answers: 64 to 8,192 requests, 256 KiB to 32 MiB. Once nearly
-/// all of its answers miss their deadlines it gets fewer for up to 10 s, down to one.
+/// all of its answers miss their deadlines it gets fewer for up to 10 s, down to one. One shard
+/// takes at most 1,024 writes from the oldest that has no answer yet; fewer while a batch has
+/// several increments, down to 32 batches of 64.
 enum class WhenBusy : std::uint8_t {
   kWait,    ///< It is sent in its turn, or fails at its timeout.
   kRefuse,  ///< It fails at once with kOverloaded, and has changed nothing.

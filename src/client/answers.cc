@@ -77,13 +77,10 @@ void Engine::OnNoAnswer(Call* call, const Status& why) {
   call->last_error = why;
   switch (why.code()) {
     case Code::kUnsupported:
-    case Code::kUnauthenticated: nodes_.NotSent(node); return OnRefused(call, why);
-    case Code::kOverloaded:
+    case Code::kUnauthenticated:
+    case Code::kOverloaded:  // The node has no place, or the way to it is full.
       nodes_.NotSent(node);
-      // Only a node says when to come back. Otherwise the way to it is full.
-      if (why.retry_after() > Duration::zero()) return OnRefused(call, why);
-      if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
-      return Pause(call, tuning_.overloaded);
+      return OnRefused(call, why);
     case Code::kTooLarge:
     case Code::kInvalidArgument:
     case Code::kInternal: nodes_.NotSent(node); return Fail(call, call->last_error);

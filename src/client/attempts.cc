@@ -105,6 +105,7 @@ std::uint32_t TimeoutsOfABusyNode(const Call& call, const Tuning& tuning) {
 }  // namespace
 
 void Engine::Ask(Call* call) {
+  if (EndIfUnwanted(call)) return;
   Node* node = Choose(call);
   if (node != nullptr) return SendInTurn(call, node);
   PauseAfterRound(call);
@@ -233,7 +234,7 @@ void Engine::SendInTurn(Call* call, Node* node) {
 
 void Engine::WaitForRoom(Call* call, Node* node) {
   node->window.UsedUp(call->flow());
-  if (call->refuse_when_busy && call->asked == nullptr) {
+  if (call->RefusesToWait()) {
     return Fail(
         call, {Code::kOverloaded, node->Name() + " has " + std::to_string(node->window.requests()) +
                                       " requests with " + std::to_string(node->window.bytes()) +

@@ -72,6 +72,8 @@ struct Call {
     if (!point) return request.body_case();
     return point->put ? proto::Request::kWrite : proto::Request::kGet;
   }
+  /// Only before its first try.
+  [[nodiscard]] bool RefusesToWait() const { return refuse_when_busy && asked == nullptr; }
   [[nodiscard]] bool reads_data() const {
     return body_case() == proto::Request::kGet || body_case() == proto::Request::kScan;
   }

@@ -9,6 +9,9 @@
 namespace ringfort::client {
 namespace {
 
+constexpr char kShutsDown[] = "the client is shutting down";
+constexpr char kStopped[] = "its caller stopped the call";
+
 Call* CallOf(TimerWheel::Alarm* alarm) {
   return static_cast<Call*>(alarm->owner);
 }
@@ -74,7 +77,7 @@ void Engine::Start(std::unique_ptr<Call> started) {
   Call* call = started.release();
   calls_.PushBack(call);
   call->alarm.owner = call;
-  if (shut_down_) return Fail(call, {Code::kCancelled, "the client is shutting down"});
+  if (EndIfUnwanted(call)) return;
   if (call->stop.stop_possible()) WatchStop(call);
   if (loop_.Now() >= call->deadline) return OnDeadline(call);
   if (!call->is_write) return Ask(call);
@@ -82,10 +85,23 @@ void Engine::Start(std::unique_ptr<Call> started) {
   sessions_.Admit(call);
 }
 
+bool Engine::EndIfUnwanted(Call* call) {
+  if (!shut_down_ && !call->stop.stop_requested()) return false;
+  Fail(call, {Code::kCancelled, shut_down_ ? kShutsDown : kStopped});
+  return true;
+}
+
+void Engine::OnSessionReady(Call* write) {
+  // Its number may come from a write that has ended at the same deadline.
+  const bool has_waited = write->stage == Call::Stage::kNeedsSession;
+  if (has_waited && loop_.Now() >= write->deadline) return OnDeadline(write);
+  Ask(write);
+}
+
 void Engine::WatchStop(Call* call) {
   call->number = ++last_number_;
   stoppable_.emplace(call->number, call);
-  // On any thread; here and now where the stop was requested before.
+  // On any thread; here and now where the stop was requested just before.
   call->on_stop.emplace(call->stop,
                         [&loop = loop_, weak = std::weak_ptr(self_), number = call->number] {
                           loop.Post([weak, number] {
@@ -97,7 +113,12 @@ void Engine::WatchStop(Call* call) {
 void Engine::OnStop(std::uint64_t number) {
   const auto found = stoppable_.find(number);
   if (found == stoppable_.end()) return;
-  Cancel(found->second, "its caller stopped the call");
+  Call* const call = found->second;
+  // Where all calls are stopped before their tries time out, nothing else finds a frozen node.
+  if (call->attempt_id != 0 && call->asked->answers == call->answers_before) {
+    nodes_.DoubtSoon(call->asked);
+  }
+  Cancel(call, kStopped);
 }
 
 void Engine::Cancel(Call* call, std::string why) {
@@ -230,9 +251,7 @@ void Engine::NoteAttempt(Call* call, const proto::Response* answer) {
 
 void Engine::Shutdown() {
   shut_down_ = true;
-  while (!calls_.empty()) {
-    Fail(calls_.front(), {Code::kCancelled, "the client is shutting down"});
-  }
+  while (!calls_.empty()) Fail(calls_.front(), {Code::kCancelled, kShutsDown});
 }
 
 }  // namespace ringfort::client

@@ -100,6 +100,9 @@ class Engine : private Sessions::Host {
   using ActiveCalls = IntrusiveList<Call, &Call::active>;
 
   // engine.cc: a call's life.
+  /// True: the client shuts down, or its caller has stopped it. Such a call is not sent, though it
+  /// may get the room of another before its own end is due.
+  bool EndIfUnwanted(Call* call);
   /// Has the call ended once its caller asks for that.
   void WatchStop(Call* call);
   void OnStop(std::uint64_t number);
@@ -118,7 +121,7 @@ class Engine : private Sessions::Host {
   void GiveTryUp(Call* call);
   /// Fails it, and gives its room at the node to those who wait there.
   void Cancel(Call* call, std::string why);
-  void OnSessionReady(Call* write) override { Ask(write); }
+  void OnSessionReady(Call* write) override;
   void OnSessionRefused(Call* write, const Status& why) override { Fail(write, why); }
   [[nodiscard]] Duration WriteLatencyOf(ShardId shard) const override;
   void StartOwn(std::unique_ptr<Call> call) override { Start(std::move(call)); }

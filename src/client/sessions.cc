@@ -1,6 +1,7 @@
 #include "client/sessions.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 namespace ringfort::client {
@@ -37,6 +38,12 @@ void Sessions::Admit(Call* write) {
   if (shard.waiting.empty() && HasRoomFor(shard, *write)) {
     Give(shard, write);
     return;
+  }
+  if (shard.session != nullptr && write->RefusesToWait()) {
+    return host_.OnSessionRefused(
+        write, {Code::kOverloaded, "shard " + std::to_string(shard_id.value()) +
+                                       " has as many writes of this client to answer as it takes "
+                                       "(send less at once, or let calls wait)"});
   }
   write->stage = Call::Stage::kNeedsSession;
   shard.waiting.PushBack(write);

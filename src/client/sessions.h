@@ -37,7 +37,7 @@ class Sessions {
     virtual ~Host() = default;
     /// The write has its session and number now.
     virtual void OnSessionReady(Call* write) = 0;
-    /// There will be no session for it.
+    /// There will be no session for it, or it does not want to wait for a number.
     virtual void OnSessionRefused(Call* write, const Status& why) = 0;
     /// What a write has lately taken at its primary; zero: unknown.
     [[nodiscard]] virtual Duration WriteLatencyOf(ShardId shard) const = 0;

@@ -180,6 +180,20 @@ TEST_F(EngineTest, CallsWithShortDeadlinesFindOutAboutAFrozenNodeToo) {
   EXPECT_EQ(Wait(Get(KeyIn(0), {.timeout = 100ms})).status().code(), Code::kNotFound);
 }
 
+TEST_F(EngineTest, CallsThatAreStoppedSoonFindOutAboutAFrozenNodeToo) {
+  cluster_.Freeze(1);
+  cluster_.SetPrimaries(2);
+  const auto get_or_stop = [this] {
+    std::stop_source source;
+    const auto get = Get(KeyIn(0), {.stop = source.get_token()});
+    loop_.RunFor(100ms);
+    source.request_stop();
+    return Wait(get).status().code();
+  };
+  for (int i = 0; i < 6; ++i) get_or_stop();
+  EXPECT_EQ(get_or_stop(), Code::kNotFound);
+}
+
 TEST_F(EngineTest, ANodeThatGoesOnIsTrustedAgain) {
   cluster_.Freeze(1);
   EXPECT_FALSE(Wait(Get(KeyIn(0), {.timeout = 1s})).ok());
@@ -279,7 +293,8 @@ TEST_F(EngineTest, OverloadedUntilTheDeadlineIsWhatTheCallerSees) {
 std::vector<Status> Refusals() {
   return {{Code::kUnauthenticated, "its certificate has expired"},
           {Code::kUnsupported, "it is of another release"},
-          Status(Code::kOverloaded, "it has no place").set_retry_after(50ms)};
+          Status(Code::kOverloaded, "it has no place").set_retry_after(50ms),
+          {Code::kOverloaded, "the way to it is full"}};
 }
 
 TEST_F(EngineTest, AFormerPrimaryThatRefusesConnectionsIsLeft) {

@@ -164,6 +164,7 @@ TEST_F(FrontendTest, ACallEndsWhenItsCallerStopsIt) {
   loop_.RunFor(1ms);
   ASSERT_TRUE(late->value.has_value());
   EXPECT_EQ(late->value->status().code(), Code::kCancelled);
+  EXPECT_EQ(late->value->status().effect(), Effect::kNotApplied) << "it was never sent";
   for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Thaw(node);
   std::stop_source unused;
   EXPECT_TRUE(Wait(Get(key, {.stop = unused.get_token()})).ok());

@@ -194,17 +194,67 @@ TEST_F(SessionsTest, ADelayedCopyOfAWriteThatWasGivenUpIsRefused) {
   EXPECT_EQ(*Wait(Get(KeyIn(0))).value().value.data(), 'n') << "the late copy was applied";
 }
 
-TEST_F(SessionsTest, AtMostSoManyUnfinishedWritesTheOthersWait) {
-  ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
-  cluster_.service_time = [](std::uint32_t, const proto::Request& request) {
-    return request.has_write() ? Duration(100ms) : Duration(0);
-  };
-  cluster_.arrivals.clear();
-  std::vector<Handle<Result<Version>>> puts;
-  for (int i = 0; i < 3000; ++i) puts.push_back(Put(KeyIn(0), "w"));
-  loop_.RunFor(50ms);
+/// More puts to one shard than a session has numbers for. Each takes 100 ms.
+class SessionBacklog : public SessionsTest {
+ protected:
+  static constexpr std::size_t kPuts = 3000;
+
+  /// Until the first of them have arrived.
+  void Begin(const std::function<PutOptions(std::size_t)>& options_of) {
+    ASSERT_TRUE(Wait(Put(KeyIn(0), "v")).ok());
+    cluster_.service_time = [](std::uint32_t, const proto::Request& request) {
+      return request.has_write() ? Duration(100ms) : Duration(0);
+    };
+    cluster_.arrivals.clear();
+    for (std::size_t i = 0; i < kPuts; ++i) puts_.push_back(Put(KeyIn(0), "w", options_of(i)));
+    loop_.RunFor(40ms);
+  }
+  void Begin() {
+    Begin([](std::size_t) { return PutOptions(); });
+  }
+  void ExpectThoseThatWaitedNotSent(Code code) {
+    loop_.RunFor(1s);
+    EXPECT_EQ(cluster_.CountArrivals(IsWrite), SequenceWindow::kSpan);
+    for (std::size_t i = SequenceWindow::kSpan; i < kPuts; ++i) {
+      const Status status = Wait(puts_[i]).status();
+      ASSERT_EQ(status.code(), code) << i;
+      ASSERT_EQ(status.effect(), Effect::kNotApplied) << i;
+    }
+  }
+
+  std::vector<Handle<Result<Version>>> puts_;
+};
+
+// Each write that ended gave its number to the next, whose end was due already.
+TEST_F(SessionBacklog, IsNotSentWhenItsCallersStopIt) {
+  std::vector<std::stop_source> sources(kPuts);
+  Begin([&](std::size_t i) { return PutOptions{.stop = sources[i].get_token()}; });
+  for (std::stop_source& source : sources) source.request_stop();
+  ExpectThoseThatWaitedNotSent(Code::kCancelled);
+}
+
+TEST_F(SessionBacklog, IsNotSentAtItsDeadline) {
+  Begin([](std::size_t) { return PutOptions{.timeout = 50ms}; });
+  ExpectThoseThatWaitedNotSent(Code::kDeadlineExceeded);
+}
+
+TEST_F(SessionBacklog, IsNotSentWhenTheClientIsClosed) {
+  Begin();
+  frontend_->Close();
+  ExpectThoseThatWaitedNotSent(Code::kCancelled);
+}
+
+TEST_F(SessionBacklog, IsRefusedWhereCallsDoNotWantToWait) {
+  when_busy_ = WhenBusy::kRefuse;
+  MakeFrontend(std::size_t{64} << 20);
+  Begin();
+  ExpectThoseThatWaitedNotSent(Code::kOverloaded);
+}
+
+TEST_F(SessionBacklog, AtMostSoManyUnfinishedWritesTheOthersWait) {
+  Begin();
   EXPECT_EQ(cluster_.CountArrivals(IsWrite), SequenceWindow::kSpan);
-  for (const auto& put : puts) ASSERT_TRUE(Wait(put).ok());
+  for (const auto& put : puts_) ASSERT_TRUE(Wait(put).ok());
   for (const auto& arrival : cluster_.arrivals) {
     const proto::Write& write = arrival.request.write();
     ASSERT_LE(write.first_unanswered(), write.sequence());
