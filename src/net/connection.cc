@@ -241,7 +241,9 @@ asio::awaitable<void> Connection::ReadLoop() {
     if (life_ == Life::kLingering) continue;  // Read only to be thrown away.
     if (closed()) co_return;
     if (!HasBegunFrame()) frame_began_at_ = loop_->Now();
+    const bool passed_over = frames_.passes_over();
     frames_.OnRead(bytes);
+    if (passed_over && !frames_.passes_over()) frame_began_at_ = loop_->Now();  // The next one.
     if (options_.traffic != nullptr) {
       options_.traffic->bytes_in.fetch_add(bytes, std::memory_order_relaxed);
     }
@@ -356,6 +358,12 @@ void Connection::LookAtStuck() {
     return CloseNow({CloseReason::Kind::kStuck,
                      {Code::kDeadlineExceeded, "it has begun a frame and does not finish it"}});
   }
+  // The kernel takes more only once a third of its buffer is free, and that may have megabytes.
+  const auto state = writing_ ? ReadTcpState(io_->socket.native_handle()) : std::nullopt;
+  if (state && state->acknowledged_bytes > acknowledged_bytes_) {
+    acknowledged_bytes_ = state->acknowledged_bytes;
+    written_at_ = now;
+  }
   if (writing_ && now - written_at_ > options_.stuck_max) {
     return CloseNow(ByOwner({Code::kOverloaded, "the client does not read its answers"}));
   }
@@ -409,7 +417,8 @@ void Connection::CloseGently(CloseReason reason) {
     CloseNow(std::move(reason));
     return;
   }
-  SetDeadline(kLingerMax, reason.status);
+  const bool may_linger = handshake_done_ || group_->size() <= options_.strangers_linger_up_to;
+  SetDeadline(may_linger ? kLingerMax : Duration(0), reason.status);
   EndLife(reason, true);
   StartWrite();
 }

@@ -115,6 +115,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
     /// How long the other side may take no byte of what waits for it, or send none of a frame that
     /// it has begun; and three times as long for the whole frame. Zero: for ever.
     Duration stuck_max{0};
+    /// While the group is larger, a side that has not said who it is gets no time to read a
+    /// Goodbye.
+    std::size_t strangers_linger_up_to = SIZE_MAX;
     /// For TLS; null: plain bytes. Who dials this side may speak plainly all the same, to hear in
     /// words why that is not taken: encrypted() tells.
     std::shared_ptr<const tls::Credentials> credentials = nullptr;
@@ -334,6 +337,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   MonotonicTime read_at_;
   MonotonicTime frame_began_at_;
   MonotonicTime written_at_;
+  /// As TcpState::acknowledged_bytes, at the last look for a side that is stuck.
+  std::uint64_t acknowledged_bytes_ = 0;
   /// On their way to the socket.
   std::vector<Chunk> chunks_;
   std::vector<asio::const_buffer> write_buffers_;

@@ -32,6 +32,7 @@ asio::awaitable<bool> Connection::SpeaksPlainly() {
 }
 
 asio::awaitable<bool> Connection::WaitForTurn() {
+  if (closed()) co_return false;  // It was pushed out while it said nothing.
   if (options_.handshakes == nullptr) co_return true;
   const auto wait = options_.handshakes->TakeTurn(NetworkNumber(remote_), loop_->Now());
   if (!wait) {

@@ -137,8 +137,14 @@ void PeerLane::OnDialOpen(PeerDial* dial) {
   DialAfter(kOneMoreAfter);
 }
 
-void PeerLane::OnDialAnswered(PeerDial* /*dial*/) {
+void PeerLane::OnDialAnswered(PeerDial* dial) {
   const auto self = shared_from_this();  // The owner may let go of this lane when it is told.
+  if (!asked_.empty() && !asked_.back()->remote()) {
+    // The peer is slow, and does not hang. Else a newer hello would be out before each answer.
+    const Duration pause = dial->answered_at() - dial->opened_at() + kOneMoreAfter;
+    may_ask_again_at_ = loop_->Now() + pause;
+    DialAfter(pause);
+  }
   Adopt();
 }
 
@@ -152,6 +158,7 @@ void PeerLane::Adopt() {
   loop_->Cancel(timer_);
   timer_ = 0;
   suspect_ = false;
+  may_ask_again_at_ = std::min(may_ask_again_at_, loop_->Now() + kOneMoreAfter);
   if (const auto before = std::exchange(link_, dial)) {
     // What waits there is dropped, never sent again: its sender hears that the link is another.
     before->Abandon(replaced);

@@ -46,7 +46,8 @@ class PeerLaneOwner {
 /// does not acknowledge: in both cases the kernel would ask again after pauses that double. Beside
 /// those, one dial waits 2 s, for a far peer. A connection whose hello was acknowledged, and not
 /// answered, is to a process that hangs: it is kept, and one more is dialed every second, for the
-/// answer may have been lost.
+/// answer may have been lost. Once an older hello is answered, the newest gets as long, and a
+/// second.
 ///
 /// Of the control loop, on which it is made, used and stopped. `owner`, `loop` and `group` outlive
 /// it.
@@ -64,8 +65,8 @@ class PeerLane final : private PeerDialOwner, public std::enable_shared_from_thi
   void Hurry();
   /// The connection may be dead: see env::Transport.
   void Redial();
-  /// The map names another place than before: a connection to elsewhere is replaced once somebody
-  /// answers there.
+  /// The map names another place than before: a connection to elsewhere is doubted. The new place
+  /// is tried if the peer no longer answers at the old one.
   void OnPlanned();
 
  private:

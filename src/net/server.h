@@ -133,6 +133,8 @@ struct ListenerOptions {
   Places::Limits places;
   /// Peers and those that are being closed among them. While there are so many, no other is taken.
   std::size_t connections_max = 12'000;
+  /// As Connection::Options::strangers_linger_up_to. The rest of `connections_max` is for peers.
+  std::size_t strangers_linger_up_to = 11'000;
   Duration handshake_timeout = std::chrono::seconds(5);
   /// Per client, of requests that are not answered yet. One more is answered kOverloaded.
   std::size_t in_flight_max = 16'384;

@@ -281,6 +281,7 @@ void BeginSession(ListenerShared* shared, EventLoop* loop, Tcp::socket socket) {
   options.memory = shared->client_memory.get();
   options.clients = &shared->counters.client_connections;
   options.stuck_max = shared->options.stuck_max;
+  options.strangers_linger_up_to = shared->options.strangers_linger_up_to;
   const std::shared_ptr<tls::Keyring>& keyring = shared->hooks.trust.keyring;
   if (keyring != nullptr) options.credentials = keyring->current();
   options.handshakes = &shared->handshakes;

@@ -34,6 +34,7 @@ std::optional<TcpState> ReadTcpState(int socket) {
   state.since_answer = std::chrono::milliseconds(info.tcpi_last_ack_recv);
   state.round_trip = std::chrono::microseconds(info.tcpi_rtt);
   state.has_asked_again = info.tcpi_retransmits > 0 || info.tcpi_probes > 1;
+  state.acknowledged_bytes = info.tcpi_bytes_acked;
   return state;
 }
 

@@ -1,6 +1,7 @@
 // Whether the other machine still answers on a connection, by what the kernel knows of it.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "base/time.h"
@@ -19,6 +20,8 @@ struct TcpState {
   Duration round_trip{0};
   /// What it waits for was sent more than once.
   bool has_asked_again = false;
+  /// Since the connection was made.
+  std::uint64_t acknowledged_bytes = 0;
 };
 
 /// None: the socket is no TCP socket that is connected.

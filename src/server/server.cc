@@ -169,8 +169,9 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   listener_options.places.operators = descriptors_.operators;
   // The other half is for those that are being closed.
   listener_options.places.unidentified = descriptors_.unidentified / 2;
-  listener_options.connections_max = descriptors_.clients + descriptors_.operators +
-                                     descriptors_.unidentified + descriptors_.peers;
+  listener_options.strangers_linger_up_to =
+      descriptors_.clients + descriptors_.operators + descriptors_.unidentified;
+  listener_options.connections_max = listener_options.strangers_linger_up_to + descriptors_.peers;
   listener_options.client_bytes_max = flags_.memory.client_bytes;
   listener_options.rate_limits = flags_.client_limits;
   // One client alone does not take the room of all others.

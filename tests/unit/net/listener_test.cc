@@ -516,6 +516,23 @@ TEST_F(ListenerTest, WithTooManyConnectionsTheNextOneWaits) {
   EXPECT_TRUE(third.ReadFrame(&type, &id, &reply));
 }
 
+// Each had half a second to read why it is closed, and meanwhile no peer was taken.
+TEST_F(ListenerTest, StrangersThatAreBeingClosedLeaveRoomForPeers) {
+  ListenerOptions options;
+  options.connections_max = 8;
+  options.strangers_linger_up_to = 2;
+  Open(options);
+  std::vector<std::unique_ptr<RawSocket>> strangers;
+  for (int i = 0; i < 40; ++i) {
+    strangers.push_back(std::make_unique<RawSocket>(listener_->port()));
+    strangers.back()->Write(std::string(64, '?'));
+    EXPECT_NE(strangers.back()->ReadGoodbye(), Code::kOk);
+  }
+  while (!events_.empty()) {
+    EXPECT_EQ(events_.Next()->find("as many as may be"), std::string::npos);
+  }
+}
+
 TEST_F(ListenerTest, RequestsInFlightAreBoundedInNumberAndBytes) {
   ListenerOptions options;
   options.in_flight_max = 2;
@@ -679,6 +696,26 @@ TEST_F(ListenerTest, AClientThatDoesNotReadIsClosed) {
   EXPECT_TRUE(Reaches(listener_->counters().closed_slow_reader, 1));
 }
 
+// The kernel takes more only once a third of its buffer is free, and that has megabytes.
+TEST_F(ListenerTest, AClientThatReadsSlowlyIsNotClosed) {
+  ListenerOptions options;
+  options.stuck_max = std::chrono::seconds(1);
+  Open(options);
+  const auto client = Client();
+  proto::Response response;
+  response.mutable_got()->add_entries()->set_value(std::string(15'000'000, 'v'));
+  client->WriteFrame(FrameType::kRequest, 1, RequestOfShard(1));
+  const IncomingRequest held = *requests_.held.Next();
+  held.responder->Send(held.request_id, response);
+  // 600 KB a second, also where this thread is late.
+  const auto begin = std::chrono::steady_clock::now();
+  for (int read = 0; read < 375; ++read) {
+    std::this_thread::sleep_until(begin + read * std::chrono::microseconds(6667));
+    ASSERT_FALSE(client->ReadBytes().empty());
+  }
+  EXPECT_EQ(listener_->counters().closed_slow_reader, 0U);
+}
+
 TEST_F(ListenerTest, AClientThatReadsGetsWhatThereIsRoomForAndIsNeverClosed) {
   ListenerOptions options;
   options.outbox_bytes_max = 2'000'000;
@@ -752,6 +789,25 @@ TEST_F(ListenerTest, AFrameThatIsNotFinishedIsGivenUp) {
   EXPECT_TRUE(Reaches(listener_->counters().open_connections, 0));
   listener_->Stop(Status(Code::kCancelled, "the test ends"));
   EXPECT_EQ(listener_->client_bytes(), 0U);
+}
+
+TEST_F(ListenerTest, EachFrameThatIsPassedOverHasItsOwnTime) {
+  ListenerOptions options;
+  options.client_bytes_max = 64 << 10;
+  options.stuck_max = std::chrono::milliseconds(800);
+  Open(options);
+  const auto client = Client();
+  std::string frame;
+  wire::AppendFrame(&frame, FrameType::kRequest, 1, std::string(200'000, 'x'));
+  // No write ends where a frame does.
+  client->Write(frame.substr(0, frame.size() - 1));
+  const std::string end_and_next = frame.back() + frame.substr(0, frame.size() - 1);
+  for (int i = 0; i < 60; ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    client->Write(end_and_next);
+  }
+  EXPECT_EQ(listener_->counters().closed_half_frame, 0U);
+  EXPECT_TRUE(AnswerTo(1, client.get()).has_error());
 }
 
 TEST_F(ListenerTest, AClientHasSoManyScansUnderWay) {

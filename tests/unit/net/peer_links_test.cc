@@ -226,6 +226,11 @@ class FakePeer {
  public:
   FakePeer() : acceptor_(context_, Tcp::endpoint(asio::ip::address_v4::loopback(), 0)) {}
   [[nodiscard]] std::uint16_t port() const { return acceptor_.local_endpoint().port(); }
+  /// A connection waits to be taken.
+  bool IsDialed() {
+    pollfd door{acceptor_.native_handle(), POLLIN, 0};
+    return ::poll(&door, 1, 0) == 1;
+  }
   /// Takes one connection and reads its hello.
   proto::Hello TakeHello() {
     sockets.push_back(std::make_unique<RawSocket>(&acceptor_));
@@ -238,7 +243,10 @@ class FakePeer {
   }
   /// Answers the hello that came last.
   void Answer(std::uint64_t boot, std::uint32_t node = 2) {
-    sockets.back()->WriteFrame(
+    Answer(sockets.back().get(), boot, node);
+  }
+  static void Answer(RawSocket* socket, std::uint64_t boot, std::uint32_t node = 2) {
+    socket->WriteFrame(
         wire::FrameType::kHelloReply, 0,
         MakeHelloReply({"local", {}, {NodeId(node), Incarnation{2, 1}, BootNumber(boot)}, false},
                        proto::Hello::PEER));
@@ -259,17 +267,15 @@ class FakePeer {
         const auto linked = node->events.linked.Next();
         if (answered.contains(linked->dial)) up[linked->lane] = linked->dial;
       }
-      for (pollfd door{acceptor_.native_handle(), POLLIN, 0}; ::poll(&door, 1, 0) == 1;) {
+      while (IsDialed()) {
         auto socket = std::make_unique<RawSocket>(&acceptor_);
         wire::FrameType type{};
         std::uint64_t id = 0;
         proto::Hello hello;
         if (up.size() == 2 || !socket->ReadFrame(&type, &id, &hello)) continue;  // Given up.
         EXPECT_EQ(hello.expected_node(), 2U);
-        sockets.push_back(std::move(socket));
-        Answer(boot);
-        answered[env::DialNumber(hello.dial())] = std::move(sockets.back());
-        sockets.pop_back();
+        Answer(socket.get(), boot);
+        answered[env::DialNumber(hello.dial())] = std::move(socket);
       }
       return up.size() == 2;
     }));
@@ -560,6 +566,25 @@ TEST(PeerLinksTest, AConnectionThatGetsNoHelloIsKeptWithOneMoreASecond) {
   peer.Answer(7);
   ASSERT_TRUE(one.IsLinkedTo(2));
   EXPECT_EQ(first->ReadGoodbye(), Code::kOk) << "closed once another carries the lane";
+}
+
+// As behind a long queue of connections. Each answer came just after a newer hello had left.
+TEST(PeerLinksTest, APeerThatAnswersEachHelloAfterMoreThanASecondIsLinked) {
+  TestNode one(1, 1);
+  FakePeer peer;
+  one.Know(2, peer.port());
+  std::vector<decltype(Clock())> answer_at;
+  std::size_t answered = 0;
+  EXPECT_TRUE(Eventually([&] {
+    while (peer.IsDialed()) {
+      peer.TakeHello();
+      answer_at.push_back(Clock() + std::chrono::milliseconds(1300));
+    }
+    for (; answered < answer_at.size() && answer_at[answered] <= Clock(); ++answered) {
+      FakePeer::Answer(peer.sockets[answered].get(), 7);
+    }
+    return !one.events.linked.empty();
+  }));
 }
 
 // The run: a tunnel with 220 ms. Each hello made the other node dial anew, 20 times a second.
