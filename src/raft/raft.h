@@ -207,7 +207,10 @@ class Raft {
   void SendCommit(MonotonicTime now, ReplicaId follower);
   /// Asks for a ReadIndex round; the id comes back in Ready::reads. Only on a primary. All queued
   /// reads are forgotten when it stops being one: the driver sees that by role() and term().
+  /// Until it serves, they all get the same id: that may never end [node.bounded].
   std::uint64_t QueueRead(MonotonicTime now);
+  /// How many ids have not come back yet.
+  [[nodiscard]] std::size_t queued_reads() const { return reads_.waiting.size(); }
 
   // What is to be done.
 

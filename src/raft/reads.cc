@@ -46,6 +46,8 @@ bool Raft::MayReadApplied(MonotonicTime now) const {
 }
 
 std::uint64_t Raft::QueueRead(MonotonicTime now) {
+  // It has no round and no index yet, so it gets both after this read has come.
+  if (!serving() && !reads_.waiting.empty()) return reads_.waiting.back().id;
   const std::uint64_t id = reads_.next_id++;
   reads_.waiting.push_back({id, LogIndex(), 0});
   FinishReads(now);

@@ -284,8 +284,9 @@ void Replica::ApplyInPool(std::span<const raft::Entry> entries, LogIndex first, 
 // An error of a write is final. What cannot be read is this replica's own trouble: nothing more is
 // applied until its data are repaired.
 void Replica::OnUnapplied(const Status& status) {
-  if (status.code() == Code::kCorruption) return OnDamaged(status);
-  host_->OnFatal(status);
+  if (status.code() != Code::kCorruption) return host_->OnFatal(status);
+  OnDamaged(status);
+  host_->Wake(this);  // Also where the damage was known: reads may wait for this apply.
 }
 
 void Replica::OnAppliedEntries(const std::vector<AppliedEntry>& applied) {

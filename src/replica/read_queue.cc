@@ -7,7 +7,7 @@ namespace ringfort::replica {
 
 void ReadQueue::AwaitRound(std::uint64_t id, std::vector<Request> reads) {
   unconfirmed_count_ += reads.size();
-  unconfirmed_.emplace(id, std::move(reads));
+  std::ranges::move(reads, std::back_inserter(unconfirmed_[id]));
 }
 
 void ReadQueue::OnConfirmed(std::uint64_t id, LogIndex index) {
@@ -30,6 +30,14 @@ std::optional<Request> ReadQueue::TakeApplied(LogIndex applied) {
   return std::move(unapplied_.extract(unapplied_.begin()).mapped());
 }
 
+std::vector<Request> ReadQueue::TakeBeyond(LogIndex index) {
+  std::vector<Request> taken;
+  for (auto next = unapplied_.upper_bound(index); next != unapplied_.end();) {
+    taken.push_back(std::move(unapplied_.extract(next++).mapped()));
+  }
+  return taken;
+}
+
 std::vector<Request> ReadQueue::TakeExpired(MonotonicTime now) {
   std::vector<Request> taken;
   const auto take = [&](Request& read) {
@@ -38,6 +46,7 @@ std::vector<Request> ReadQueue::TakeExpired(MonotonicTime now) {
     return true;
   };
   for (auto& [id, reads] : unconfirmed_) unconfirmed_count_ -= std::erase_if(reads, take);
+  std::erase_if(unconfirmed_, [](const auto& round) { return round.second.empty(); });
   std::erase_if(At(Wait::kTime), take);
   for (auto next = unapplied_.begin(); next != unapplied_.end();) {
     next = take(next->second) ? unapplied_.erase(next) : std::next(next);

@@ -29,7 +29,8 @@ class ReadQueue {
   }
   [[nodiscard]] std::vector<Request> Take(Wait wait) { return TakeRequests(&At(wait)); }
 
-  /// They wait for the ReadIndex round `id`, and from OnConfirmed on until `index` is applied.
+  /// They wait for the ReadIndex round `id`, with any that do already, and from OnConfirmed on
+  /// until `index` is applied.
   void AwaitRound(std::uint64_t id, std::vector<Request> reads);
   void OnConfirmed(std::uint64_t id, LogIndex index);
   [[nodiscard]] std::vector<Request> TakeUnconfirmed();
@@ -38,6 +39,8 @@ class ReadQueue {
   [[nodiscard]] bool awaits_apply() const { return !unapplied_.empty(); }
   /// One that waited for `applied` or less.
   [[nodiscard]] std::optional<Request> TakeApplied(LogIndex applied);
+  /// All that wait for more than `index` to be applied.
+  [[nodiscard]] std::vector<Request> TakeBeyond(LogIndex index);
 
   /// Of those that wait for more than the next turn or a proof, which ends by itself.
   [[nodiscard]] std::vector<Request> TakeExpired(MonotonicTime now);

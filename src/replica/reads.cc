@@ -216,10 +216,7 @@ void Replica::StartReads(MonotonicTime now) {
     for (Request& read : reads) read.reply(NotPrimary(Effect::kNotApplied));
     return;
   }
-  if (apply_blocked_) {  // It leads until another can, and may never have what they ask for.
-    for (Request& read : reads) read.reply(UnreadResponse(Status(Code::kCorruption, damage_)));
-    return;
-  }
+  if (apply_blocked_) return RefuseForDamage(reads);
   if (const std::optional<LogIndex> index = raft_.ReadByLease(now)) {
     const bool at_once = raft_.applied() >= *index || MayReadApplied(now);
     for (Request& read : reads) {
@@ -239,6 +236,11 @@ void Replica::FinishReads(MonotonicTime now) {
   while (std::optional<Request> read = reads_.TakeApplied(raft_.applied())) {
     AnswerNow(*std::move(read), now);
   }
+  if (apply_blocked_) RefuseForDamage(reads_.TakeBeyond(raft_.applied()));
+}
+
+void Replica::RefuseForDamage(const std::vector<Request>& reads) {
+  for (const Request& read : reads) read.reply(UnreadResponse(Status(Code::kCorruption, damage_)));
 }
 
 ReadTime Replica::TimeOf(const Request& read, MonotonicTime now) {
@@ -272,7 +274,7 @@ void Replica::AwaitTime(Request read) {
     read.reply(NotPrimary(Effect::kNotApplied));
     return;
   }
-  if (!leads || Room() == storage::DiskRoom::kExhausted) {
+  if (!leads || apply_blocked_ || Room() == storage::DiskRoom::kExhausted) {
     read.by_log_time = true;
     return AnswerNow(std::move(read), host_->Now());
   }

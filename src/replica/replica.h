@@ -293,6 +293,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   [[nodiscard]] bool HasRoomForRead() const {
     return reads_.size() + reads_in_pool_ < options_.waiting_reads_max;
   }
+  /// Nothing more is applied, so this replica may never have what they ask for.
+  void RefuseForDamage(const std::vector<Request>& reads);
   /// Whether a read that the data can answer has nothing else to wait for.
   [[nodiscard]] bool MayReadAtOnce() const;
   /// Whether the data as they are now answer a linearizable read that arrived before `now`.

@@ -36,6 +36,10 @@ void Replica::FailPending() {
   for (const Request& read : raft_.applies_slowly() ? reads_.TakeAll() : reads_.TakeUnconfirmed()) {
     read.reply(NotPrimary(Effect::kNotApplied));
   }
+  // They wait for the shard's time to move, and that entry may be lost [expiry.read].
+  for (const Request& read : reads_.TakeBeyond(raft_.commit())) {
+    read.reply(NotPrimary(Effect::kNotApplied));
+  }
   stale_replicas_.clear();
 }
 

@@ -97,6 +97,20 @@ TEST_F(DamagedPrimary, AWriteThatMustReadStopsThisReplicaAloneNotTheNode) {
   EXPECT_EQ(Transfers(), 1U);
 }
 
+// It waited for the repair, or until its deadline.
+TEST_F(DamagedPrimary, SendsOnAReadThatWaitedForTheApplyWhichMetTheDamage) {
+  world_.Ask(WriteRequest(session_, 2, {PutIfAbsent("a", "2")}));
+  world_.Settle();
+  world_.Acknowledge(2);
+  world_.RunReadyPasses();
+  const auto read = world_.Ask(GetRequest("b"));
+  world_.RunReadyPasses();
+  ASSERT_EQ(read->calls, 0);
+  world_.Settle();
+  ASSERT_EQ(read->calls, 1);
+  EXPECT_EQ(read->code(), Code::kNotPrimary);
+}
+
 /// The replica on node 2 follows node 1 in term 1 and has entries up to 3, all applied and flushed.
 class DamagedFollower : public testing::Test {
  protected:

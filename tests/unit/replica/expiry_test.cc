@@ -212,6 +212,40 @@ TEST_F(PrimaryOfEntriesThatEnd, MovesTheShardsTimeBeforeItCallsAnEntryGone) {
   EXPECT_FALSE(again->response.got().entries(0).found());
 }
 
+TEST_F(PrimaryOfEntriesThatEnd, AReadDoesNotWaitForATimeThatMayNeverBeCommitted) {
+  AskPut("a", 100);
+  world_.Move(milliseconds(150));
+  Lease();
+  const auto got = world_.Ask(GetRequest("a"));
+  world_.Settle();
+  ASSERT_EQ(got->calls, 0);
+  world_.replica().StepDown(world_.Now());
+  world_.Settle();
+  ASSERT_EQ(got->calls, 1);
+  EXPECT_EQ(got->code(), Code::kNotPrimary);
+}
+
+// What can be read of a last copy is saved by such reads (decision 0012).
+TEST_F(PrimaryOfEntriesThatEnd, ThatCanApplyNothingMoreReadsByTheTimeOfItsLog) {
+  AskPut("a", 100);
+  AskPut("b", 100'000);
+  world_.DamageData(/*entries_kept=*/1);
+  world_.Ask(WriteRequest(session_, ++sequence_, {PutIfAbsent("b", "2")}));
+  world_.Settle();
+  world_.Acknowledge(2);
+  for (const std::uint32_t node : {2, 3}) world_.replica().OnNodeDown(NodeId(node), world_.Now());
+  world_.Settle();
+  ASSERT_EQ(world_.damages, 1);
+  world_.Move(milliseconds(150));
+  const LogIndex before = world_.replica().raft().log().last_index();
+  const auto got = world_.Ask(GetRequest("a", proto::Get::ANY_REPLICA));
+  world_.Settle();
+  EXPECT_EQ(world_.replica().raft().log().last_index(), before);
+  ASSERT_EQ(got->calls, 1);
+  ASSERT_EQ(got->response.got().entries_size(), 1) << got->response.error().message();
+  EXPECT_TRUE(got->response.got().entries(0).found());
+}
+
 TEST_F(PrimaryOfEntriesThatEnd, AReadThatWaitedForATransferGoesOnWhenThatFails) {
   AskPut("a", 100);
   for (int i = 0; i < 8; ++i) {  // Until nothing is left to tell the followers.

@@ -155,9 +155,9 @@ void LoneReplica::Acknowledge(std::uint32_t from_node, bool with_backlog) {
   Hear(from_node, raft.term(), reply);
 }
 
-void LoneReplica::DamageData() {
+void LoneReplica::DamageData(std::uint64_t entries_kept) {
   RF_CHECK(replica_->data()->Flush().ok());
-  store_.Damage({replica_->shard(), replica_->generation()}, 0);
+  store_.Damage({replica_->shard(), replica_->generation()}, entries_kept);
 }
 
 std::shared_ptr<Answer> LoneReplica::Ask(proto::Request request, Duration timeout, bool makes_room,

@@ -92,8 +92,8 @@ class LoneReplica final : public Host {
   /// The member on that node says that it has the whole log, synced.
   void Acknowledge(std::uint32_t from_node, bool with_backlog = false);
 
-  /// None of the data can be read any more.
-  void DamageData();
+  /// None of the data can be read any more, behind the first `entries_kept`.
+  void DamageData(std::uint64_t entries_kept = 0);
   /// Whether a process to come is told that they are damaged.
   [[nodiscard]] bool IsMarkedDamaged() const {
     return store_.IsMarked({replica_->shard(), replica_->generation()});

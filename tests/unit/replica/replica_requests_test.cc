@@ -599,6 +599,29 @@ TEST_F(Primary, AReadDoesNotWaitForAWriteThatNobodyCanHaveSeen) {
   EXPECT_FALSE(read->response.got().entries(0).found());
 }
 
+// [node.bounded]. Where a majority has no room, a primary may never commit its first entry. Each
+// read that ended at its deadline left its round behind, and each tick looked at them all.
+TEST(PrimaryThatDoesNotServe, HasOneRoundForAllItsReads) {
+  LoneReplica world;
+  world.Win();
+  std::vector<std::shared_ptr<Answer>> reads;
+  for (int i = 0; i < 3; ++i) {
+    reads.push_back(world.Ask(GetRequest("a")));
+    world.RunReadyPasses();
+  }
+  EXPECT_EQ(world.replica().raft().queued_reads(), 1U);
+  world.Settle();
+  world.Acknowledge(2);
+  world.replica().OnPromise({NodeId(2), {}, {}}, world.replica().raft().term(), world.Now(),
+                            world.Now());
+  world.Pass(20ms);
+  world.Settle();
+  for (const auto& read : reads) {
+    EXPECT_EQ(read->calls, 1);
+    EXPECT_TRUE(read->response.has_got());
+  }
+}
+
 TEST_F(Primary, FollowersHearOfACommitOnlyWhenItIsSyncedHere) {
   PutOnFollowersOnly();
   const LogIndex synced = world_.replica().raft().applicable();
