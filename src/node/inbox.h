@@ -31,10 +31,12 @@ class Inbox {
     });
   }
 
-  /// Keeps `news` for the next Read(), so it must not call that. Thread-safe.
+  /// Keeps `news` for the next Read(), so it must not call that. It is lost where the loop hangs,
+  /// so only for what is said again and again. Thread-safe.
   void Keep(env::Task news) {
     {
       const std::lock_guard lock(mutex_);
+      if (kept_.size() + posted_ >= kWaitingMax) return;
       // Else it would overtake what was posted.
       if (posted_ == 0) {
         kept_.push_back(std::move(news));
@@ -58,6 +60,9 @@ class Inbox {
   }
 
  private:
+  /// A loop reads its inbox ten times a second, and a peer has two items for each beat.
+  static constexpr std::size_t kWaitingMax = 2048;
+
   env::Loop* const loop_;
   /// Of the loop; kept for its memory.
   std::vector<env::Task> reading_;

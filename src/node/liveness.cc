@@ -8,8 +8,8 @@
 namespace ringfort::node {
 namespace {
 
-// Heartbeats that wait for their answer: those of three leases, and so many more. Older ones prove
-// nothing that newer ones do not.
+// Heartbeats that wait for their answer: those of three leases, and so many more. The answer to
+// any other counts for nothing.
 constexpr std::size_t kSentMax = 64;
 // After so many without an answer the link may be dead, and TCP would find out late.
 constexpr int kUnansweredMax = 3;
@@ -263,10 +263,12 @@ void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
     heartbeat->set_hold_max_ms(CountOf<std::chrono::milliseconds>(options_.interval));
   }
   // The lease counts from here: before the message can leave.
-  peer->sent.push_back({peer->sequence, services_.control->Now(), peer->list});
-  const auto beats =
-      static_cast<std::size_t>(kLeasesOfATimeout * options_.lease / options_.interval);
-  if (peer->sent.size() > kSentMax + beats) peer->sent.pop_front();
+  const MonotonicTime now = services_.control->Now();
+  const Duration timeout = kLeasesOfATimeout * options_.lease;
+  const std::size_t most = kSentMax + static_cast<std::size_t>(timeout / options_.interval);
+  // Each new role sends one: the oldest may still be answered in time.
+  if (peer->sent.size() >= most && now - peer->sent.front().at > timeout) peer->sent.pop_front();
+  if (peer->sent.size() < most) peer->sent.push_back({peer->sequence, now, peer->list});
   services_.transport->Send(peer->node, env::Lane::kLiveness, message.SerializeAsString());
 }
 

@@ -56,16 +56,18 @@ void ShardLoop::LookAtStore(MonotonicTime now) {
   if (is_stalled != was_stalled) services_.on_store_stall(is_stalled);
 }
 
-// A primary whose disk is full would refuse what another may still take.
+// A primary whose disk is full would refuse what another may still take [node.disk-reserve].
 void ShardLoop::HandOverWhenFull(MonotonicTime now) {
   if (OwnRoom() == storage::DiskRoom::kEnough) return;
   if (handed_over_at_ != kNever && now - handed_over_at_ < options_.stall_max) return;
   handed_over_at_ = now;
-  const auto has_room = [this](NodeId node) { return RoomOf(node) == storage::DiskRoom::kEnough; };
+  const auto does_better = [this, own = OwnRoom()](NodeId node) {
+    return RoomOf(node) < own && !IsUnreachable(node) && !IsShuttingDown(node);
+  };
   ForEach([&](replica::Replica& replica) {
     if (replica.MajorityRoom() == storage::DiskRoom::kExhausted) return;  // Nobody could do better.
     // Reads and deletes are served here, and would wait there.
-    if (!replica.SuccessorHasBacklog(has_room)) replica.HandOver(has_room, now);
+    if (!replica.SuccessorHasBacklog(does_better)) replica.HandOver(does_better, now);
   });
 }
 

@@ -31,6 +31,20 @@ TEST_F(InboxTest, WhatIsKeptWakesNobodyAndIsReadOnce) {
   EXPECT_EQ(said_, "ab");
 }
 
+// [node.bounded]. Each heartbeat for a loop that hung stayed, with a list of all its shards.
+TEST_F(InboxTest, ALoopThatHangsIsKeptOnlySoMuch) {
+  for (int i = 0; i < 1000; ++i) inbox_.Keep(Say('a'));
+  inbox_.Post(Say('b'));
+  for (int i = 0; i < 10'000; ++i) inbox_.Keep(Say('c'));
+  inbox_.Post(Say('d'));
+  loop_.RunTasks();
+  EXPECT_EQ(said_.size(), 2048U + 1);
+  EXPECT_EQ(said_.back(), 'd') << "what is posted is never lost";
+  inbox_.Keep(Say('e'));
+  inbox_.Read();
+  EXPECT_EQ(said_.back(), 'e');
+}
+
 TEST_F(InboxTest, NothingOvertakes) {
   inbox_.Keep(Say('a'));
   inbox_.Post(Say('b'));

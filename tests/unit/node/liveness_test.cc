@@ -567,6 +567,19 @@ TEST_F(LivenessTest, ASuspendIsNoRoundTrip) {
   EXPECT_EQ(liveness_->RoundTripTo(NodeId(2)), 1ms);
 }
 
+// Each new role sends a heartbeat. Those to a far peer were forgotten before their answers came.
+TEST_F(LivenessTest, AnAnswerCountsThoughManyHeartbeatsHaveLeftSince) {
+  liveness_->Start();
+  const proto::Heartbeat heartbeat = NextBeat(2);
+  for (std::uint64_t term = 1; term <= 200; ++term) {
+    liveness_->SetLeads(ShardId(0), Term(term), {NodeId(2)});
+    loop_.RunTasks();
+  }
+  loop_.Hang(100ms);
+  liveness_->OnAck(Peer(2), AckOf(heartbeat));
+  EXPECT_EQ(liveness_->RoundTripTo(NodeId(2)), 100ms);
+}
+
 TEST_F(LivenessTest, StoppedSaysNothing) {
   liveness_->Start();
   liveness_->Stop();

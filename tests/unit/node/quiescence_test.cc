@@ -239,6 +239,32 @@ TEST_F(QuiescedPrimary, OnAFullDiskWaitsForASuccessorWithoutABacklog) {
   EXPECT_TRUE(hands_over({2}));
 }
 
+// [node.disk-reserve]. All disks fill up together. The first to be exhausted kept its shards, and
+// refused the deletes that would have made room.
+TEST_F(QuiescedPrimary, OnAnExhaustedDiskHandsOverToOneThatIsOnlyFull) {
+  world_.own_room = world_.others_room = storage::DiskRoom::kFull;
+  Acks(2s, {2, 3});
+  EXPECT_EQ(world_.Sent(RaftKind::kTimeoutNow), 0);
+  world_.own_room = storage::DiskRoom::kExhausted;
+  Acks(1s, {2, 3});
+  EXPECT_GT(world_.Sent(RaftKind::kTimeoutNow), 0);
+}
+
+TEST_F(QuiescedPrimary, OnAFullDiskPassesOverASuccessorThatIsFrozen) {
+  Acks(2s, {3});
+  world_.own_room = storage::DiskRoom::kFull;
+  Acks(200ms, {3});
+  EXPECT_EQ(world_.raft().transferring_to(), LoneLoop::MemberOn(3));
+}
+
+// [shutdown.hand-over]
+TEST_F(QuiescedPrimary, OnAFullDiskPassesOverASuccessorThatStops) {
+  world_.shutting_down = NodeId(2);
+  world_.own_room = storage::DiskRoom::kFull;
+  Acks(200ms, {2, 3});
+  EXPECT_EQ(world_.raft().transferring_to(), LoneLoop::MemberOn(3));
+}
+
 TEST_F(QuiescedPrimary, IsLookedAtForAReportOnlyNowAndThenOrWhenSomethingHappens) {
   Reporter reporter(&world_.loop(), {&world_.shards()});
   proto::NodeReport report;
