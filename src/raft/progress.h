@@ -70,6 +70,8 @@ struct SnapshotProgress {
   bool begun = false;
   /// The follower's node has no replica with this id yet, and is to make it.
   bool creates = false;
+  /// The primary's log has the follower's next entry, this one, but cannot read it. Else 0.
+  LogIndex unreadable;
   /// Of the one that is being taken: the log after it is kept. (Who wants one in place of its data
   /// has the log itself.)
   std::optional<LogIndex> index;
@@ -247,6 +249,7 @@ struct Progress {
   void BecomeSnapshot(bool makes_it) {
     state = State::kSnapshot;
     snapshot.creates = makes_it;
+    snapshot.unreadable = LogIndex();
     snapshot.ordered = false;
     snapshot.index.reset();
     snapshot.catch_up_until = kNever;

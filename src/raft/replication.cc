@@ -144,6 +144,7 @@ void Raft::OnUnreadable(ReplicaId follower) {
   if (progress == nullptr || !progress->fetching) return;
   progress->EndFetch();
   progress->BecomeSnapshot(/*makes_it=*/false);
+  progress->snapshot.unreadable = progress->next;
   leading_.replicate_wanted = true;
 }
 
@@ -232,7 +233,8 @@ void Raft::OnAppendReply(MonotonicTime now, const Message& message, const Append
   // has to step down, so that all voters together elect anew [log.amnesiac-majority].
   if (!reply.suspect || progress->confirmation.done) progress->heard_at = now;
   const bool has_gap = progress->state == Progress::State::kSnapshot &&
-                       !(reply.accepted && reply.match >= log_.base().index);
+                       !(reply.accepted && reply.match >= log_.base().index &&
+                         reply.match >= progress->snapshot.unreadable);
   if (has_gap) return;  // Only the snapshot helps.
   if (reply.diverged) {
     progress->Quarantined();

@@ -146,6 +146,21 @@ TEST_F(Core, ProbesWithLittleAndCountsWhatIsBeingRead) {
   EXPECT_TRUE(other.has_room());
 }
 
+// A damaged follower repeats its answer every second. Each time its snapshot began anew.
+TEST_F(Core, ASnapshotInPlaceOfUnreadableEntriesOutlastsAnOldAnswer) {
+  LeaveOneBehind();
+  raft_->OnConnected(now_, ReplicaId(3));
+  Carry();
+  ASSERT_EQ(fetches_.size(), 1U);
+  raft_->OnUnreadable(ReplicaId(3));
+  Carry();
+  Acknowledge(3, 1);
+  EXPECT_EQ(raft_->progress().at(ReplicaId(3)).state, Progress::State::kSnapshot);
+  EXPECT_EQ(fetches_.size(), 1U);
+  Acknowledge(3, 5);
+  EXPECT_EQ(raft_->progress().at(ReplicaId(3)).state, Progress::State::kReplicate);
+}
+
 // [node.exhausted-follower]
 TEST_F(Core, ReadsNothingAgainForAFollowerWithoutRoom) {
   LeaveOneBehind();
