@@ -55,7 +55,7 @@ def PerSecond(case, seconds, *words):
             cluster.Load(*data)
         with cluster.Under((*data, "--phase=run", f"--clients={case.clients}", f"--warmup={WARM_S}s", *words)) as ran:
             time.sleep(seconds)
-    return ran["ok"] / ran["seconds"]
+    return ran["ops_per_second"]
 
 
 def Goodput(seconds, only):

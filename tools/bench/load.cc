@@ -280,7 +280,8 @@ class Lane {
     if (choice.kind == RequestKind::kInsert) keys_->EndInsert(choice.key);
     const std::lock_guard lock(mutex_);
     answered_at_ = std::max(answered_at_, now);
-    if (status.code() != Code::kOverloaded) ++answered_.answered;
+    if (status.ok() || status.code() == Code::kNotFound) ++answered_.answered;
+    if (status.ok() && now >= counted_from_ && !IsOver(now)) ++answered_.ok_in_window;
     if (is_right.has_value()) ++answered_.checked;
     if (is_right == false) ++answered_.wrong;
     // The library refuses those inside the call, and the next one, too: the stack would overflow.
@@ -331,6 +332,8 @@ void LoadResult::Add(const LoadResult& other) {
   for (std::size_t i = 0; i < by_kind.size(); ++i) by_kind[i].Add(other.by_kind[i]);
   for (const auto& [kind, count] : other.errors) errors[kind] += count;
   seconds += other.seconds;
+  ok_in_window += other.ok_in_window;
+  window_seconds += other.window_seconds;
   checked += other.checked;
   wrong += other.wrong;
   answered += other.answered;
@@ -402,6 +405,7 @@ LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
   LoadResult total;
   Clock::time_point from = counted_from;
   Clock::time_point until = counted_from;
+  Clock::time_point window_end = end;
   for (bool last = false; !last;) {
     until = std::min(until + interval, end);  // A late wake-up does not shift those after it.
     last = !interrupt.Wait(until - Clock::now()) || until == end;
@@ -409,6 +413,7 @@ LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
     Clock::time_point over_at = last ? end : Clock::time_point::max();
     if (last) {
       for (const std::unique_ptr<Lane>& lane : lanes) lane->Stop();
+      window_end = std::min(end, Clock::now());
       for (const std::unique_ptr<Lane>& lane : lanes) {
         over_at = std::max(over_at, lane->AwaitAnswers());
       }
@@ -416,7 +421,12 @@ LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
     LoadResult part;
     for (const std::unique_ptr<Lane>& lane : lanes) lane->TakeInto(&part);
     const Clock::time_point now = std::max(from, std::min(over_at, Clock::now()));
-    part.seconds = std::chrono::duration<double>(now - std::exchange(from, now)).count();
+    const auto seconds_until = [from](Clock::time_point time) {
+      return std::chrono::duration<double>(std::max(from, time) - from).count();
+    };
+    part.seconds = seconds_until(now);
+    part.window_seconds = seconds_until(std::min(now, window_end));
+    from = now;
     total.Add(part);
     on_interval(part);
   }

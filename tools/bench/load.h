@@ -66,11 +66,15 @@ struct LoadResult {
   std::array<Histogram, kRequestNames.size()> by_kind;
   /// Gets of keys that were not there: the key space was not loaded, or lost.
   ErrorCounts errors;
+  /// With the wait for the last answers.
   double seconds = 0;
+  /// Without it, and the successes that came in that time, whenever they were sent: of the rate.
+  double window_seconds = 0;
+  std::uint64_t ok_in_window = 0;
   /// Values that were read and compared with their key, and those that were another key's.
   std::uint64_t checked = 0;
   std::uint64_t wrong = 0;
-  /// All that were answered, in the warm-up, too; but for those refused as too many.
+  /// All that a node has carried out, in the warm-up, too: no refusals, and no timeouts.
   std::uint64_t answered = 0;
   /// With a rate: requests that were due at the end, and that this program had not come to.
   std::uint64_t not_begun = 0;

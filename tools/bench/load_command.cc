@@ -78,8 +78,8 @@ LoadOptions LoadOptionsOf(const cli::CommandLine& line) {
 }
 
 double PerSecond(const LoadResult& result) {
-  if (result.seconds <= 0) return 0;
-  return static_cast<double>(result.latencies.count()) / result.seconds;
+  if (result.window_seconds <= 0) return 0;
+  return static_cast<double>(result.ok_in_window) / result.window_seconds;
 }
 
 nlohmann::ordered_json FiguresJson(const LoadResult& result) {

@@ -9,6 +9,7 @@
 #include <iostream>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <numeric>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -92,13 +93,9 @@ void Carts(const Round& round) {
                            {}, round.Then(clear));
 }
 
-Status UnlessAbsent(const Status& status) {
-  return status.code() == Code::kNotFound ? Status::Ok() : status;
-}
-
 void GetAbsent(const Round& round) {
   round.client->AsyncGet({round.shared_key, "absent"}, {}, [done = round.done](const auto& got) {
-    done(UnlessAbsent(got.status()));
+    done(got.status().code() == Code::kNotFound ? Status::Ok() : got.status());
   });
 }
 
@@ -108,28 +105,27 @@ void BesideLarge(const Round& round) {
   GetAbsent(round);
 }
 
+constexpr std::uint32_t kScannedEntries = 1000;
+
+Status FillForScans(Client* client, const std::string& shared_key) {
+  Batch batch(shared_key);
+  for (std::uint32_t i = 0; i < kScannedEntries; ++i) {
+    batch.Put(std::to_string(i), std::string(1000, 'v'));
+  }
+  return client->Write(batch).status();
+}
+
 void BesideScans(const Round& round) {
-  static constexpr std::uint32_t kEntries = 1000;
   if (round.caller == 0) return GetAbsent(round);
-  const auto fill_if_empty = [round](const ScanPage& page) {
-    if (!page.entries.empty() || round.caller != 1) return round.done(Status::Ok());
-    Batch batch(round.shared_key);
-    for (std::uint32_t i = 0; i < kEntries; ++i)
-      batch.Put(std::to_string(i), std::string(1000, 'v'));
-    round.client->AsyncWrite(batch, {}, round.End());
-  };
-  round.client->AsyncScan(round.shared_key, {}, {.limit = kEntries}, round.Then(fill_if_empty));
+  round.client->AsyncScan(round.shared_key, {}, {.limit = kScannedEntries}, round.End());
+}
+
+Status PutForTouches(Client* client, const std::string& shared_key) {
+  return client->Put(shared_key, std::string(std::size_t{1} << 20, 'v')).status();
 }
 
 void Touches(const Round& round) {
-  static const std::string large(std::size_t{1} << 20, 'v');
-  const auto put_if_absent = [round](const Result<Version>& touched) {
-    if (touched.status().code() != Code::kNotFound || round.caller != 0) {
-      return round.done(UnlessAbsent(touched.status()));
-    }
-    round.client->AsyncPut(round.shared_key, large, {}, round.End());
-  };
-  round.client->AsyncTouch(round.shared_key, std::chrono::hours(1), {}, put_if_absent);
+  round.client->AsyncTouch(round.shared_key, std::chrono::hours(1), {}, round.End());
 }
 
 struct Pattern {
@@ -137,6 +133,10 @@ struct Pattern {
   void (*begin)(const Round&);
   /// Of the callers after these, only the errors count.
   std::uint64_t callers_measured = UINT64_MAX;
+  /// Writes what the rounds need, before the time begins. May be null.
+  Status (*prepare)(Client*, const std::string& shared_key) = nullptr;
+
+  [[nodiscard]] std::string SharedKey() const { return "pattern/" + std::string(name); }
 };
 constexpr std::array<Pattern, 8> kPatterns{{{"queue", Queue},
                                             {"carts", Carts},
@@ -144,10 +144,11 @@ constexpr std::array<Pattern, 8> kPatterns{{{"queue", Queue},
                                             {"hot-shard", HotShard},
                                             {"counters", Counters},
                                             {"beside-large", BesideLarge},
-                                            {"beside-scans", BesideScans, 1},
-                                            {"touches", Touches}}};
+                                            {"beside-scans", BesideScans, 1, FillForScans},
+                                            {"touches", Touches, UINT64_MAX, PutForTouches}}};
 
 struct PatternFigures {
+  /// Also of the rounds that were under way when the time was over.
   Histogram latencies;
   ErrorCounts errors;
   /// Rounds that ended well in each third of the time.
@@ -157,10 +158,12 @@ struct PatternFigures {
 /// Outlives the calls of its client. Thread-safe.
 class Callers {
  public:
-  Callers(const Pattern& pattern, PatternClock::duration time) : pattern_(pattern), time_(time) {}
+  /// Begin is called once for each of the `count`.
+  Callers(const Pattern& pattern, std::uint64_t count, PatternClock::duration time)
+      : pattern_(pattern), time_(time), at_work_(count) {}
 
   void Begin(Client* client, std::uint64_t caller, std::uint64_t number) {
-    const std::string shared = "pattern/" + std::string(pattern_.name);
+    const std::string shared = pattern_.SharedKey();
     pattern_.begin({client, caller, shared, shared + "/" + std::to_string(caller), number,
                     [=, this, began = PatternClock::now()](const Status& status) {
                       if (Note(caller, status, began)) Begin(client, caller, number + 1);
@@ -170,6 +173,11 @@ class Callers {
   [[nodiscard]] std::uint64_t rounds() const {
     const std::lock_guard lock(mutex_);
     return figures_.latencies.count();
+  }
+  /// The time is over, and the last round has ended.
+  [[nodiscard]] bool have_ended() const {
+    const std::lock_guard lock(mutex_);
+    return at_work_ == 0;
   }
   /// No round begins or counts from now on.
   PatternFigures Stop() {
@@ -183,14 +191,16 @@ class Callers {
   bool Note(std::uint64_t caller, const Status& status, PatternClock::time_point began) {
     const PatternClock::time_point now = PatternClock::now();
     const std::lock_guard lock(mutex_);
-    if (is_stopped_ || now - start_ >= time_) return false;
+    if (is_stopped_) return false;
+    const bool is_in_time = now - start_ < time_;
     if (!status.ok()) {
       Count(&figures_.errors, status);
     } else if (caller < pattern_.callers_measured) {
       figures_.latencies.Record(now - began);
-      ++figures_.thirds.at(static_cast<std::size_t>(3 * (now - start_) / time_));
+      if (is_in_time) ++figures_.thirds.at(static_cast<std::size_t>(3 * (now - start_) / time_));
     }
-    return true;
+    if (!is_in_time) --at_work_;
+    return is_in_time;
   }
 
   const Pattern& pattern_;
@@ -198,6 +208,7 @@ class Callers {
   const PatternClock::time_point start_ = PatternClock::now();
   mutable std::mutex mutex_;
   PatternFigures figures_;
+  std::uint64_t at_work_;
   bool is_stopped_ = false;
 };
 
@@ -207,20 +218,20 @@ bool AwaitEnd(const Callers& callers, std::chrono::duration<double> time) {
       .out = std::cout, .err = std::cerr, .err_is_terminal = ::isatty(STDERR_FILENO) != 0};
   ctl::Progress progress(terminal);
   const cli::Interrupt interrupt;
-  while (callers.passed() < time && interrupt.Wait(std::chrono::milliseconds(100))) {
+  while (!callers.have_ended() && interrupt.Wait(std::chrono::milliseconds(100))) {
     const std::chrono::duration<double> passed = callers.passed();
-    progress.Show(ctl::TimedLine(passed.count(), time.count(),
+    progress.Show(ctl::TimedLine(std::min(passed, time).count(), time.count(),
                                  static_cast<double>(callers.rounds()) / passed.count()));
   }
   progress.Clear();
-  return callers.passed() >= time;
+  return callers.have_ended();
 }
 
 void PrintFigures(const cli::CommandLine& line, const PatternFigures& figures, double seconds) {
   const auto rate = [seconds](std::uint64_t rounds) {
     return static_cast<std::uint64_t>(static_cast<double>(rounds) / seconds);
   };
-  const std::uint64_t all = rate(figures.latencies.count());
+  const std::uint64_t all = rate(std::reduce(figures.thirds.begin(), figures.thirds.end()));
   const std::uint64_t first = rate(3 * figures.thirds.front());
   const std::uint64_t last = rate(3 * figures.thirds.back());
   const std::chrono::duration<double, std::micro> p99 = figures.latencies.Percentile(0.99);
@@ -245,7 +256,10 @@ Status MeasurePattern(const cli::CommandLine& line) {
   std::optional<Callers> callers;  // Before the client, whose end calls back.
   Result<Client> client = Client::Connect(cli::OptionsOf(line));
   if (!client.ok()) return client.status();
-  callers.emplace(pattern, time);
+  if (pattern.prepare != nullptr) {
+    if (Status status = pattern.prepare(&*client, pattern.SharedKey()); !status.ok()) return status;
+  }
+  callers.emplace(pattern, line.Number("outstanding"), time);
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   for (std::uint64_t caller = 0; caller < line.Number("outstanding"); ++caller) {
     callers->Begin(&*client, caller,

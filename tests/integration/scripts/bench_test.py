@@ -154,6 +154,29 @@ class TimedTest(unittest.TestCase):
                     time.sleep(3)
                 self.assertGreater(json.loads(bench.communicate()[0])["max_us"], 2.5e6)
 
+    def Stalled(self, key, seconds, *words):
+        """Exit code and figures of a load whose nodes stand still for so long, from when it has written that key."""
+        with Cluster(shards=4) as cluster, subprocess.Popen([BIN / "ringfort-bench", *words, "--format=json"], env=cluster.env,
+                                                            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as bench:
+            Until(lambda: subprocess.run([BIN / "ringfortctl", "get", key], env=cluster.env, capture_output=True,
+                                         check=False).returncode == 0, "nothing was written")
+            with cluster.Frozen():
+                time.sleep(seconds)
+            out, _ = bench.communicate()
+        return bench.returncode, json.loads(out)
+
+    def test_a_stall_that_outlasts_a_pattern_is_counted(self):
+        code, ran = self.Stalled("pattern/hot-key", 6, "pattern", "--name=hot-key", "--seconds=3s", "--timeout=4s")
+        self.assertEqual(code, 5)  # Unavailable.
+        self.assertNotEqual(ran["errors"], {})
+
+    def test_a_rate_is_of_the_time_that_was_asked_for(self):
+        _, ran = self.Stalled("bench/0", 6, "put", "--keys=1", "--warmup=1ms", "--seconds=3s", "--timeout=4s")
+        self.assertGreater(ran["seconds"], 3.5)
+        self.assertAlmostEqual(ran["ops_per_second"] * 3, ran["ok"], delta=64)
+        self.assertLessEqual(ran["answered"], ran["ok"] + 64)  # Those of the warm-up; no timeout is an answer.
+        self.assertNotEqual(ran["errors"], {})
+
 
 class BenchTest(unittest.TestCase):
     def test_a_key_that_it_has_loaded_and_that_is_gone_is_wrong(self):
@@ -198,7 +221,6 @@ class BenchTest(unittest.TestCase):
                 ran = cluster.Bench("pattern", f"--name={name}", "--outstanding=256", "--seconds=1s", "--timeout=30s")
                 self.assertEqual(ran["errors"], {})
                 self.assertGreater(ran["rounds_per_second"], 0)
-                # Also waits for the writes that it left: under a sanitizer, one of 8 MiB outlasts the next pattern.
                 cluster.Ctl("verify", "--timeout=60s")
 
     def test_what_is_loaded_has_the_time_to_live(self):
