@@ -246,10 +246,10 @@ struct Progress {
     if (wants_snapshot && !wants && state != State::kSnapshot) snapshot.ordered = false;
     wants_snapshot = wants;
   }
-  void BecomeSnapshot(bool makes_it) {
+  void BecomeSnapshot(bool makes_it, LogIndex unreadable = LogIndex()) {
     state = State::kSnapshot;
     snapshot.creates = makes_it;
-    snapshot.unreadable = LogIndex();
+    snapshot.unreadable = unreadable;
     snapshot.ordered = false;
     snapshot.index.reset();
     snapshot.catch_up_until = kNever;

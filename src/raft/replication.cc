@@ -143,8 +143,7 @@ void Raft::OnUnreadable(ReplicaId follower) {
   Progress* progress = FindProgress(follower);
   if (progress == nullptr || !progress->fetching) return;
   progress->EndFetch();
-  progress->BecomeSnapshot(/*makes_it=*/false);
-  progress->snapshot.unreadable = progress->next;
+  progress->BecomeSnapshot(/*makes_it=*/false, /*unreadable=*/progress->next);
   leading_.replicate_wanted = true;
 }
 

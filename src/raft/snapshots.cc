@@ -70,8 +70,9 @@ void Raft::WatchCatchUp(MonotonicTime now, Progress& progress) const {
 void Raft::OnSnapshotFailed(MonotonicTime now, ReplicaId follower) {
   Progress* progress = FindProgress(follower);
   if (progress == nullptr || !progress->TakesSnapshot()) return;
-  if (progress->state == Progress::State::kSnapshot)
-    progress->BecomeSnapshot(progress->snapshot.creates);
+  if (progress->state == Progress::State::kSnapshot) {
+    progress->BecomeSnapshot(progress->snapshot.creates, progress->snapshot.unreadable);
+  }
   progress->snapshot.ordered = false;
   progress->snapshot.failed_at = now;
   progress->snapshot.pause =

@@ -156,6 +156,9 @@ TEST_F(Core, ASnapshotInPlaceOfUnreadableEntriesOutlastsAnOldAnswer) {
   Carry();
   Acknowledge(3, 1);
   EXPECT_EQ(raft_->progress().at(ReplicaId(3)).state, Progress::State::kSnapshot);
+  raft_->OnSnapshotFailed(now_, ReplicaId(3));
+  Acknowledge(3, 1);
+  EXPECT_EQ(raft_->progress().at(ReplicaId(3)).state, Progress::State::kSnapshot);
   EXPECT_EQ(fetches_.size(), 1U);
   Acknowledge(3, 5);
   EXPECT_EQ(raft_->progress().at(ReplicaId(3)).state, Progress::State::kReplicate);
