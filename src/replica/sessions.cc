@@ -20,8 +20,8 @@ constexpr std::uint32_t kWithWrites = 1;
 constexpr std::uint32_t kWithNumbers = 2;
 /// And the one that says who opened the session.
 constexpr std::uint32_t kWithOwner = 3;
-/// More than any outcome has.
-constexpr std::uint32_t kNumbersMax = limits::kBatchIncrementsMax;
+/// The most that an apply lets an outcome have. Only the primary checks the limit of one batch.
+constexpr std::uint32_t kNumbersMax = limits::kUnfinishedIncrementsMax;
 
 /// Not by sizeof: every replica must get the same, whatever has compiled it.
 std::size_t WeightOf(const Outcome& outcome) {

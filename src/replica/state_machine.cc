@@ -212,14 +212,14 @@ Result<Outcome> StateMachine::ApplyEntry(const raft::Entry& entry, Batch* batch)
 
 // [session.drawn-ids]
 Outcome StateMachine::OpenSession(LogIndex index, const wire::Command& command) {
-  if (!IsDrawn(command)) {
-    sessions_.Open(SessionId(index.value()), staged_times_.session, Leaves::kLongestUnused);
-    return {Code::kOk, index};
-  }
-  const SessionId id = command.drawn_session;
+  const SessionId id = IsDrawn(command) ? command.drawn_session : SessionId(index.value());
   // Once in many lifetimes of the universe; another is drawn then.
   if (id == SessionId() || sessions_.Find(id) != nullptr) return {Code::kUnavailable, index};
-  sessions_.Open(id, staged_times_.session, WhoLeavesAt(command.level), command.session_owner);
+  if (IsDrawn(command)) {
+    sessions_.Open(id, staged_times_.session, WhoLeavesAt(command.level), command.session_owner);
+  } else {
+    sessions_.Open(id, staged_times_.session, Leaves::kLongestUnused);
+  }
   return {Code::kOk, index};
 }
 

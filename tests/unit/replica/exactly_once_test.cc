@@ -193,6 +193,22 @@ TEST_F(DrawnSessions, AreNamedByWhatWasDrawnAndNotByTheirEntry) {
   EXPECT_EQ(shard_.machine().session_count(), 1U);
 }
 
+// No sound primary proposes this. It stopped every replica, and again at each replay.
+TEST_F(DrawnSessions, AnEntryWhoseIndexWasDrawnOpensNoSession) {
+  EXPECT_EQ(shard_.Do(Newer(OpenSession(), shard_.next().value() + 1)).code, Code::kOk);
+  EXPECT_EQ(shard_.Do(OpenSession()).code, Code::kUnavailable);
+  EXPECT_EQ(shard_.machine().session_count(), 2U);
+}
+
+// Nor this. Every replica applied it, and took its own record of it for damaged at the next start.
+TEST_F(DrawnSessions, WhatWasAppliedCanBeLoadedThoughItHasTooManyIncrements) {
+  const std::vector increments(limits::kUnfinishedIncrementsMax, Increment("a", 1));
+  const Outcome first = DoWrite(1, increments);
+  EXPECT_EQ(first.numbers.size(), increments.size());
+  shard_.Reload();
+  EXPECT_EQ(DoWrite(1, increments), first);
+}
+
 // The run: a stranger writes under the victim's next sequence number, and the victim's own write is
 // answered "ok" and is not there.
 TEST_F(DrawnSessions, AnOutcomeAnswersItsOwnWriteAlone) {
