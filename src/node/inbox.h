@@ -31,12 +31,21 @@ class Inbox {
     });
   }
 
+  /// As Post(), but lost where the loop hangs, so only for what is said again and again.
+  void Offer(env::Task news) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (IsFull()) return;
+    }
+    Post(std::move(news));
+  }
+
   /// Keeps `news` for the next Read(), so it must not call that. It is lost where the loop hangs,
   /// so only for what is said again and again. Thread-safe.
   void Keep(env::Task news) {
     {
       const std::lock_guard lock(mutex_);
-      if (kept_.size() + posted_ >= kWaitingMax) return;
+      if (IsFull()) return;
       // Else it would overtake what was posted.
       if (posted_ == 0) {
         kept_.push_back(std::move(news));
@@ -62,6 +71,9 @@ class Inbox {
  private:
   /// A loop reads its inbox ten times a second, and a peer has two items for each beat.
   static constexpr std::size_t kWaitingMax = 2048;
+
+  /// With mutex_.
+  bool IsFull() const { return kept_.size() + posted_ >= kWaitingMax; }
 
   env::Loop* const loop_;
   /// Of the loop; kept for its memory.

@@ -125,10 +125,9 @@ bool Liveness::IsShuttingDown(NodeId node) const {
 }
 
 template <typename Call>
-void Liveness::OnLoops(const Call& call, When when) {
+void Liveness::OnLoops(const Call& call, void (Inbox::*deliver)(env::Task)) {
   for (ShardLoop* loop : services_.loops) {
-    env::Task news = [loop, call] { call(*loop); };
-    when == When::kNow ? loop->inbox().Post(std::move(news)) : loop->inbox().Keep(std::move(news));
+    (loop->inbox().*deliver)([loop, call] { call(*loop); });
   }
 }
 
@@ -322,7 +321,7 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
   }
   OnLoops(
       [from, now, acknowledged](ShardLoop& loop) { loop.OnAcknowledged(from, now, acknowledged); },
-      names.empty() ? When::kOnceAwake : When::kNow);
+      names.empty() ? &Inbox::Keep : &Inbox::Offer);
 }
 
 // The following side.
@@ -372,7 +371,7 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   }
   OnLoops([node = from.node, now, list = peer->their_list,
            named](ShardLoop& loop) { loop.OnHeartbeat(node, now, list, named); },
-          When::kOnceAwake);
+          &Inbox::Keep);
 }
 
 Liveness::List Liveness::NameNotFollowed(Peer* peer, MonotonicTime now,

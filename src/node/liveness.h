@@ -19,6 +19,7 @@
 #include "env/loop.h"
 #include "env/transport.h"
 #include "node/cluster_clock.h"
+#include "node/inbox.h"
 #include "node/shard_loop.h"
 #include "node/stall_limit.h"
 #include "replica/liveness_cell.h"
@@ -185,10 +186,9 @@ class Liveness {
   /// Those of the peer's list that are not followed, which are also named in `ack`.
   List NameNotFollowed(Peer* peer, MonotonicTime now, proto::HeartbeatAck* ack) const;
   void TakeList(Peer* peer, const env::PeerIdentity& from, const proto::Heartbeat& heartbeat);
-  enum class When : std::uint8_t { kNow, kOnceAwake };
-  /// Runs `call(ShardLoop&)` on every shard loop.
+  /// Runs `call(ShardLoop&)` on every shard loop, to whose inbox it comes by `deliver`.
   template <typename Call>
-  void OnLoops(const Call& call, When when = When::kNow);
+  void OnLoops(const Call& call, void (Inbox::*deliver)(env::Task) = &Inbox::Post);
 
   const LivenessOptions options_;
   const NodeId self_;

@@ -61,13 +61,16 @@ void ShardLoop::HandOverWhenFull(MonotonicTime now) {
   if (OwnRoom() == storage::DiskRoom::kEnough) return;
   if (handed_over_at_ != kNever && now - handed_over_at_ < options_.stall_max) return;
   handed_over_at_ = now;
-  const auto does_better = [this, own = OwnRoom()](NodeId node) {
-    return RoomOf(node) < own && !IsUnreachable(node) && !IsShuttingDown(node);
-  };
   ForEach([&](replica::Replica& replica) {
     if (replica.MajorityRoom() == storage::DiskRoom::kExhausted) return;  // Nobody could do better.
-    // Reads and deletes are served here, and would wait there.
-    if (!replica.SuccessorHasBacklog(does_better)) replica.HandOver(does_better, now);
+    for (const auto room : {storage::DiskRoom::kEnough, storage::DiskRoom::kFull}) {
+      if (room >= OwnRoom()) return;
+      const auto does_better = [this, room](NodeId node) {
+        return RoomOf(node) <= room && !IsUnreachable(node) && !IsShuttingDown(node);
+      };
+      // Reads and deletes are served here, and would wait there.
+      if (!replica.SuccessorHasBacklog(does_better) && replica.HandOver(does_better, now)) return;
+    }
   });
 }
 

@@ -36,6 +36,7 @@ TEST_F(InboxTest, ALoopThatHangsIsKeptOnlySoMuch) {
   for (int i = 0; i < 1000; ++i) inbox_.Keep(Say('a'));
   inbox_.Post(Say('b'));
   for (int i = 0; i < 10'000; ++i) inbox_.Keep(Say('c'));
+  inbox_.Offer(Say('c'));
   inbox_.Post(Say('d'));
   loop_.RunTasks();
   EXPECT_EQ(said_.size(), 2048U + 1);
@@ -43,6 +44,9 @@ TEST_F(InboxTest, ALoopThatHangsIsKeptOnlySoMuch) {
   inbox_.Keep(Say('e'));
   inbox_.Read();
   EXPECT_EQ(said_.back(), 'e');
+  inbox_.Offer(Say('f'));
+  loop_.RunTasks();
+  EXPECT_EQ(said_.back(), 'f');
 }
 
 TEST_F(InboxTest, NothingOvertakes) {

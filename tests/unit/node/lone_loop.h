@@ -156,7 +156,7 @@ class LoneLoop {
   FeatureLevel level;
   Duration stall_limit{0};
   storage::DiskRoom own_room = storage::DiskRoom::kEnough;
-  storage::DiskRoom others_room = storage::DiskRoom::kEnough;
+  std::map<NodeId, storage::DiskRoom> others_room;
   std::optional<NodeId> shutting_down;
   const std::shared_ptr<ShardLoop::Totals> totals;
 
@@ -179,7 +179,9 @@ class LoneLoop {
     services.take_snapshot_slot = [](NodeId) { return std::make_shared<const char>(); };
     services.take_snapshot_bytes = [](std::size_t) { return Duration(0); };
     services.send_to_all = [this](const proto::PeerMessage&) { ++questions_; };
-    services.room_of = [this](NodeId node) { return node == NodeId(1) ? own_room : others_room; };
+    services.room_of = [this](NodeId node) {
+      return node == NodeId(1) ? own_room : others_room[node];
+    };
     services.is_shutting_down = [this](NodeId node) { return node == shutting_down; };
     services.stall_limit = [this] { return stall_limit; };
     services.feature_level = [this] { return level; };

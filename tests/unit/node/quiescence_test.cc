@@ -242,12 +242,20 @@ TEST_F(QuiescedPrimary, OnAFullDiskWaitsForASuccessorWithoutABacklog) {
 // [node.disk-reserve]. All disks fill up together. The first to be exhausted kept its shards, and
 // refused the deletes that would have made room.
 TEST_F(QuiescedPrimary, OnAnExhaustedDiskHandsOverToOneThatIsOnlyFull) {
-  world_.own_room = world_.others_room = storage::DiskRoom::kFull;
+  world_.own_room = storage::DiskRoom::kFull;
+  world_.others_room = {{NodeId(2), world_.own_room}, {NodeId(3), world_.own_room}};
   Acks(2s, {2, 3});
   EXPECT_EQ(world_.Sent(RaftKind::kTimeoutNow), 0);
   world_.own_room = storage::DiskRoom::kExhausted;
   Acks(1s, {2, 3});
   EXPECT_GT(world_.Sent(RaftKind::kTimeoutNow), 0);
+}
+
+TEST_F(QuiescedPrimary, OnAnExhaustedDiskPrefersASuccessorWithRoom) {
+  world_.others_room[NodeId(2)] = storage::DiskRoom::kFull;
+  world_.own_room = storage::DiskRoom::kExhausted;
+  Acks(200ms, {2, 3});
+  EXPECT_EQ(world_.raft().transferring_to(), LoneLoop::MemberOn(3));
 }
 
 TEST_F(QuiescedPrimary, OnAFullDiskPassesOverASuccessorThatIsFrozen) {
