@@ -173,7 +173,7 @@ class TimedTest(unittest.TestCase):
     def test_a_rate_is_of_the_time_that_was_asked_for(self):
         _, ran = self.Stalled("bench/0", 6, "put", "--keys=1", "--warmup=1ms", "--seconds=3s", "--timeout=4s")
         self.assertGreater(ran["seconds"], 3.5)
-        self.assertAlmostEqual(ran["ops_per_second"] * 3, ran["ok"], delta=64)
+        self.assertAlmostEqual(ran["ops_per_second"] * 3, ran["ok"], delta=64.5)  # The warm-up's puts, and rounding.
         self.assertLessEqual(ran["answered"], ran["ok"] + 64)  # Those of the warm-up; no timeout is an answer.
         self.assertNotEqual(ran["errors"], {})
 
