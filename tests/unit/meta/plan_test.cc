@@ -339,6 +339,20 @@ TEST_F(ReplacementTest, AnotherReplacementMayBeGivenBeforeItBegins) {
   ExpectNothingWrong();
 }
 
+// Each plan undid an operator's transfer, by an election that nobody needed.
+TEST_F(PlanTest, TheMetaGroupKeepsItsPreferredPrimary) {
+  std::vector<NodeId>& voters = cluster_.state.map.meta;
+  std::ranges::reverse(voters);
+  const NodeId preferred = voters.front();
+  Change(proto::ChangeNode::DRAIN, 4);
+  EXPECT_EQ(voters.front(), preferred);
+  Change(proto::ChangeNode::UNDRAIN, 4);
+  cluster_.Join();
+  ASSERT_TRUE(cluster_.Settle());
+  EXPECT_EQ(cluster_.state.map.meta.size(), 5U);
+  EXPECT_EQ(cluster_.shards.back().primary, preferred);
+}
+
 TEST(MetaVoters, OutliveTheZoneThatTheDataOutlive) {
   PretendCluster cluster(3, 16, 3, 1);
   ASSERT_TRUE(cluster.Settle());
