@@ -20,7 +20,17 @@ void MoveSteps::Occupy(ShardId shard, const ring::Move& move, const LastShardRep
   const Nodes voters = NodesOf(news.members.voters);
   const std::optional<Nodes> part = PartWithinReach(shard, move, news);
   if (part && part->size() == voters.size()) return;
-  for (const NodeId node : Without(part.value_or(move.to), voters)) ++busy_[node];
+  Nodes filled = Without(part.value_or(move.to), voters);
+  const auto is_hindered = [&](NodeId node) { return !Hindrance(shard, news, node).empty(); };
+  if (std::ranges::any_of(filled, is_hindered)) {
+    // It may wait for long, so only what is still being sent counts [member.moves-go-on].
+    std::erase_if(filled, [&](NodeId node) {
+      const FollowerReport* learner = news.Find(node);
+      return learner == nullptr || learner->caught_up || is_hindered(node);
+    });
+    if (filled.empty()) return;
+  }
+  for (const NodeId node : filled) ++busy_[node];
   ++busy_[news.primary];
 }
 
@@ -196,8 +206,22 @@ void MoveSteps::ChangeVoters(ShardId shard, const ring::Move& move, const LastSh
 
 bool MoveSteps::MayLead(NodeId node, storage::DiskRoom worst) const {
   const LastNodeReport* news = reports_.Of(node);
-  return news != nullptr && news->ready && !news->shutting_down && news->room <= worst &&
-         now_ - news->since >= options_.settled_after;
+  return news != nullptr && !news->shutting_down && news->room <= worst &&
+         now_ - news->since >= options_.settled_after && (news->ready || CannotBeReady(node));
+}
+
+// [member.moves-go-on]
+bool MoveSteps::CannotBeReady(NodeId node) const {
+  if (!without_majority_) {
+    without_majority_.emplace();
+    const auto is_alive = [this](NodeId one) { return reports_.IsAlive(one, now_); };
+    for (ShardId shard; shard <= state_.map.meta_shard(); ++shard) {
+      const Nodes& place = state_.map.PlaceOf(shard);
+      const auto alive = static_cast<std::size_t>(std::ranges::count_if(place, is_alive));
+      if (2 * alive <= place.size()) without_majority_->insert(place.begin(), place.end());
+    }
+  }
+  return without_majority_->contains(node);
 }
 
 }  // namespace ringfort::meta

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,6 +52,8 @@ class MoveSteps {
                     Progress* progress) const;
   void ChangeVoters(ShardId shard, const ring::Move& move, const LastShardReport& news,
                     const Nodes& fresh, Progress* progress);
+  /// Whether one of its shards has no majority. It is not ready then, however well the others do.
+  [[nodiscard]] bool CannotBeReady(NodeId node) const;
 
   const State& state_;
   const Reports& reports_;
@@ -59,6 +62,8 @@ class MoveSteps {
   std::vector<Order>* const orders_;
   /// By node: moves that fill it or that its primaries feed.
   std::map<NodeId, std::size_t> busy_;
+  /// The nodes of all shards without a majority. Found only in a round that asks.
+  mutable std::optional<std::set<NodeId>> without_majority_;
 };
 
 }  // namespace ringfort::meta

@@ -90,7 +90,7 @@ void PretendCluster::LiveOn(Shard* shard) {
   const ShardId id(static_cast<std::uint32_t>(shard - shards.data()));
   raft::ForEachMember(shard->members, [&](const raft::Member& member) {
     const Node& node = nodes.at(member.node);
-    if (node.voids.contains(id)) return;
+    if (node.voids.contains(id) || node.is_filled_slowly) return;
     if (node.alive && random.OneIn(3)) shard->caught_up.insert(member.id);
   });
 }
@@ -99,7 +99,10 @@ void PretendCluster::Report(NodeId id) {
   Node& node = nodes.at(id);
   proto::NodeReport report;
   report.set_sequence(++node.sequence);
-  report.set_ready(true);
+  report.set_ready(std::ranges::none_of(shards, [id](const Shard& shard) {
+    return shard.primary == NodeId() &&
+           std::ranges::count(shard.members.voters, id, &raft::Member::node) > 0;
+  }));
   report.set_log_stalled_ms(node.log_stalled_ms);
   for (const std::uint32_t mean : node.log_sync_ms) report.add_log_sync_us(1000 * mean);
   report.set_disk_free_bytes(std::uint64_t{1} << 40);

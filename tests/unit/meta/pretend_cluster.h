@@ -30,6 +30,8 @@ class PretendCluster {
     /// Replicas that are no members any more, and that it was not told to destroy.
     std::uint32_t stale_replicas = 0;
     std::set<ShardId> voids = {};
+    /// Its learners do not catch up.
+    bool is_filled_slowly = false;
     std::uint32_t log_stalled_ms = 0;
     /// By the second, the newest first.
     std::vector<std::uint32_t> log_sync_ms = {};

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "meta/node_sets.h"
 #include "tests/unit/meta/pretend_cluster.h"
 #include "wire/raft_codec.h"
 
@@ -464,6 +465,71 @@ TEST_F(ReconcilerTest, ShardsWithoutAMajorityHoldUpNoRepair) {
     if (shard.primary == NodeId()) continue;
     EXPECT_EQ(cluster.HealthyVoters(shard), 3U);
   }
+  ExpectNothingWrong(cluster);
+}
+
+// [member.moves-go-on]. No node was ready to take the role of the drained one. Its moves kept
+// their turns, and the shards that it led stayed at two copies.
+TEST_F(ReconcilerTest, ShardsWithoutAMajorityHoldUpNoDrain) {
+  PretendCluster cluster(7, 256, 3, 1);
+  Run(&cluster, std::chrono::seconds(2));
+  ASSERT_TRUE(cluster.Change(proto::ChangeNode::DRAIN, NodeId(1)).ok());
+  cluster.Kill(NodeId(6));
+  cluster.Kill(NodeId(7));
+  Run(&cluster, std::chrono::seconds(300));
+  for (const auto& shard : cluster.shards) {
+    if (shard.primary == NodeId()) continue;
+    ASSERT_EQ(cluster.HealthyVoters(shard), 3U);
+    ASSERT_NE(shard.primary, NodeId(1));
+  }
+  ExpectNothingWrong(cluster);
+}
+
+// [member.moves-go-on]
+TEST_F(ReconcilerTest, AMoveToAnExhaustedDiskHoldsUpNoOtherRepair) {
+  PretendCluster cluster(6, 64, 3, 1);
+  cluster.options.moves_per_node = 1;
+  const NodeId filled(6);
+  cluster.nodes[filled].is_filled_slowly = true;
+  const std::uint32_t before = cluster.ReplicasOn(filled);
+  cluster.Kill(NodeId(4));
+  for (int steps = 0; cluster.ReplicasOn(filled) == before; ++steps) {
+    ASSERT_LT(steps, 1000) << "it gets no learner";
+    cluster.Step();
+  }
+  cluster.nodes[filled].room = storage::DiskRoom::kExhausted;
+  Run(&cluster, std::chrono::seconds(120));
+  for (const auto& [shard, move] : cluster.state.map.moves) {
+    EXPECT_TRUE(Contains(Without(move.to, cluster.state.map.PlaceOf(shard)), filled))
+        << shard << ": " << cluster.last.moves[shard].stage << ", "
+        << cluster.last.moves[shard].stuck;
+  }
+  ExpectNothingWrong(cluster);
+}
+
+// [member.replace-lost]. The moves of all such shards counted as begun: they were neither paused
+// nor took turns, and each found the same room free on the new disk.
+TEST_F(ReconcilerTest, AShardThatReplacesALostCopyHasNotBegunToMove) {
+  PretendCluster cluster(3, 16, 3, 1);
+  cluster.state.paused = true;
+  const NodeId fourth = cluster.Join();
+  Run(&cluster, std::chrono::seconds(2));
+  cluster.nodes[NodeId(3)].is_filled_slowly = true;
+  for (auto& shard : cluster.shards) {
+    const auto lost = std::ranges::find(shard.members.voters, NodeId(3), &raft::Member::node);
+    raft::Member learner{++shard.members.newest_id, lost->node, lost->incarnation};
+    learner.promote = true;
+    shard.members.voters.erase(lost);
+    shard.members.learners.push_back(learner);
+    ++shard.members.index;
+  }
+  Run(&cluster, std::chrono::seconds(1));
+  ASSERT_TRUE(cluster.Change(proto::ChangeNode::REPLACE, NodeId(3), fourth).ok());
+  Run(&cluster, std::chrono::seconds(5));
+  EXPECT_EQ(cluster.ReplicasOn(fourth), 0U);
+  cluster.state.paused = false;
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(cluster.ReplicasOn(fourth), 17U);
   ExpectNothingWrong(cluster);
 }
 
