@@ -30,6 +30,10 @@ void MoveSteps::Occupy(ShardId shard, const ring::Move& move, const LastShardRep
     });
     if (filled.empty()) return;
   }
+  TakeTurns(news, filled);
+}
+
+void MoveSteps::TakeTurns(const LastShardReport& news, const Nodes& filled) {
   for (const NodeId node : filled) ++busy_[node];
   ++busy_[news.primary];
 }
@@ -81,7 +85,7 @@ bool MoveSteps::TakeTo(ShardId shard, const ring::Move& move, const LastShardRep
     for (const NodeId node : missing) {
       if (IsHindered(shard, news, node, progress)) return false;
     }
-    if (!progress->begun) Occupy(shard, move, news);
+    if (!progress->begun) TakeTurns(news, missing);
     progress->begun = true;
     progress->stage = "adding learners";
     SetMembers change{voters, {}};
@@ -185,7 +189,7 @@ void MoveSteps::ChangeVoters(ShardId shard, const ring::Move& move, const LastSh
         std::ranges::any_of(fresh, [&](NodeId node) { return MayLead(node, worst); });
     bool waits = false;
     for (const NodeId node : move.to) {
-      if (!Contains(healthy, node)) continue;
+      if (!Contains(healthy, node) || reports_.IsStalled(node, now_)) continue;
       // Not for room on a disk: the moves that would make it wait for this one.
       waits = waits || !fresh_may_lead || !MayLead(node, storage::DiskRoom::kExhausted);
       if (!MayLead(node, worst)) continue;
@@ -207,18 +211,21 @@ void MoveSteps::ChangeVoters(ShardId shard, const ring::Move& move, const LastSh
 bool MoveSteps::MayLead(NodeId node, storage::DiskRoom worst) const {
   const LastNodeReport* news = reports_.Of(node);
   return news != nullptr && !news->shutting_down && news->room <= worst &&
-         now_ - news->since >= options_.settled_after && (news->ready || CannotBeReady(node));
+         !reports_.IsStalled(node, now_) && now_ - news->since >= options_.settled_after &&
+         (news->ready || CannotBeReady(node));
 }
 
 // [member.moves-go-on]
 bool MoveSteps::CannotBeReady(NodeId node) const {
   if (!without_majority_) {
     without_majority_.emplace();
-    const auto is_alive = [this](NodeId one) { return reports_.IsAlive(one, now_); };
+    const auto works = [this](NodeId one) {
+      return reports_.IsAlive(one, now_) && !reports_.IsStalled(one, now_);
+    };
     for (ShardId shard; shard <= state_.map.meta_shard(); ++shard) {
       const Nodes& place = state_.map.PlaceOf(shard);
-      const auto alive = static_cast<std::size_t>(std::ranges::count_if(place, is_alive));
-      if (2 * alive <= place.size()) without_majority_->insert(place.begin(), place.end());
+      const auto working = static_cast<std::size_t>(std::ranges::count_if(place, works));
+      if (2 * working <= place.size()) without_majority_->insert(place.begin(), place.end());
     }
   }
   return without_majority_->contains(node);

@@ -40,6 +40,7 @@ class MoveSteps {
                                                      const LastShardReport& news) const;
   bool TakeTo(ShardId shard, const ring::Move& move, const LastShardReport& news,
               Progress* progress);
+  void TakeTurns(const LastShardReport& news, const Nodes& filled);
   [[nodiscard]] bool IsBusy(const LastShardReport& news, const Nodes& filled) const;
   bool MayBegin(const LastShardReport& news, const Nodes& missing, Progress* progress) const;
   /// Why the node, which is no voter, gets no copy of the shard now; empty: it may.

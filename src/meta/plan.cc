@@ -141,9 +141,11 @@ Nodes PlanVoters(const ring::ClusterMap& map, const std::vector<ring::NodeInfo>&
   for (const ring::NodeInfo& node : takers) {
     if (next.size() < least && !Contains(next, node.id)) next.push_back(node.id);
   }
-  // The preferred primary stays that, as long as it may.
+  // The preferred primary stays that, if it votes now and is chosen again.
   const auto preferred = std::ranges::find(next, voters.front());
-  if (preferred != next.end()) std::rotate(next.begin(), preferred, preferred + 1);
+  if (preferred != next.end() && Contains(map.meta, *preferred)) {
+    std::rotate(next.begin(), preferred, preferred + 1);
+  }
   KeepLost(map, map.meta_shard(), stages, voters, least, &next);
   return next;
 }

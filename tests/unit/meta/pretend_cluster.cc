@@ -46,8 +46,9 @@ bool PretendCluster::HasMajority(const Shard& shard) const {
   return raft::QuorumHolds(shard.members, [&](ReplicaId id) {
     bool holds = false;
     raft::ForEachMember(shard.members, [&](const raft::Member& member) {
+      const Node& node = nodes.at(member.node);
       holds =
-          holds || (member.id == id && nodes.at(member.node).alive && shard.caught_up.contains(id));
+          holds || (member.id == id && node.alive && !node.is_mute && shard.caught_up.contains(id));
     });
     return holds;
   });

@@ -32,6 +32,8 @@ class PretendCluster {
     std::set<ShardId> voids = {};
     /// Its learners do not catch up.
     bool is_filled_slowly = false;
+    /// It reports, and its replicas answer nobody: as where its log hangs.
+    bool is_mute = false;
     std::uint32_t log_stalled_ms = 0;
     /// By the second, the newest first.
     std::vector<std::uint32_t> log_sync_ms = {};

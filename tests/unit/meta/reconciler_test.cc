@@ -28,6 +28,19 @@ class ReconcilerTest : public testing::Test {
       return event.ends_with(end);
     })) << end;
   }
+  /// Each shard with a copy there has made that a learner, which stays behind.
+  static void LoseCopiesOn(PretendCluster* cluster, NodeId node) {
+    cluster->nodes[node].is_filled_slowly = true;
+    for (auto& shard : cluster->shards) {
+      const auto lost = std::ranges::find(shard.members.voters, node, &raft::Member::node);
+      if (lost == shard.members.voters.end()) continue;
+      raft::Member learner{++shard.members.newest_id, lost->node, lost->incarnation};
+      learner.promote = true;
+      shard.members.voters.erase(lost);
+      shard.members.learners.push_back(learner);
+      ++shard.members.index;
+    }
+  }
   /// The nodes die. Each shard that is then without a primary is begun from a copy that is left.
   static std::set<ShardId> LoseAndBeginAnew(PretendCluster* cluster,
                                             const std::vector<NodeId>& lost) {
@@ -514,15 +527,7 @@ TEST_F(ReconcilerTest, AShardThatReplacesALostCopyHasNotBegunToMove) {
   cluster.state.paused = true;
   const NodeId fourth = cluster.Join();
   Run(&cluster, std::chrono::seconds(2));
-  cluster.nodes[NodeId(3)].is_filled_slowly = true;
-  for (auto& shard : cluster.shards) {
-    const auto lost = std::ranges::find(shard.members.voters, NodeId(3), &raft::Member::node);
-    raft::Member learner{++shard.members.newest_id, lost->node, lost->incarnation};
-    learner.promote = true;
-    shard.members.voters.erase(lost);
-    shard.members.learners.push_back(learner);
-    ++shard.members.index;
-  }
+  LoseCopiesOn(&cluster, NodeId(3));
   Run(&cluster, std::chrono::seconds(1));
   ASSERT_TRUE(cluster.Change(proto::ChangeNode::REPLACE, NodeId(3), fourth).ok());
   Run(&cluster, std::chrono::seconds(5));
@@ -531,6 +536,59 @@ TEST_F(ReconcilerTest, AShardThatReplacesALostCopyHasNotBegunToMove) {
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.ReplicasOn(fourth), 17U);
   ExpectNothingWrong(cluster);
+}
+
+// [member.moves-go-on]. The lost copy's node is dead, too: no move counted, and all began at once.
+TEST_F(ReconcilerTest, AMoveTakesItsTurnThoughAnotherOfItsLearnersIsHindered) {
+  PretendCluster cluster(3, 16, 3, 1);
+  cluster.state.paused = true;
+  const NodeId fourth = cluster.Join();
+  cluster.nodes[fourth].is_filled_slowly = true;
+  Run(&cluster, std::chrono::seconds(2));
+  LoseCopiesOn(&cluster, NodeId(3));
+  cluster.Kill(NodeId(3));
+  Run(&cluster, std::chrono::seconds(10));
+  cluster.state.paused = false;
+  Run(&cluster, std::chrono::seconds(5));
+  EXPECT_EQ(cluster.ReplicasOn(fourth), cluster.options.moves_per_node);
+}
+
+// [member.moves-go-on]
+TEST_F(ReconcilerTest, NodesWhoseLogsHangMakeNoMajorityAndAreHandedNoRole) {
+  PretendCluster cluster(7, 256, 3, 1);
+  Run(&cluster, std::chrono::seconds(2));
+  for (const NodeId node : {NodeId(6), NodeId(7)}) {
+    cluster.nodes[node].log_stalled_ms = 60'000;
+    cluster.nodes[node].is_mute = true;
+  }
+  const auto roles_of_stalled = [&cluster] {
+    return std::ranges::count_if(cluster.shards,
+                                 [](const auto& shard) { return shard.primary >= NodeId(6); });
+  };
+  for (auto& shard : cluster.shards) {
+    const auto well = std::ranges::min(shard.members.voters, {}, &raft::Member::node);
+    if (shard.primary >= NodeId(6)) shard.primary = well.node;
+  }
+  ASSERT_TRUE(cluster.Change(proto::ChangeNode::DRAIN, NodeId(1)).ok());
+  for (int second = 0; second < 300; ++second) {
+    Run(&cluster, std::chrono::seconds(1));
+    ASSERT_EQ(roles_of_stalled(), 0) << "after " << second << " s";
+  }
+  EXPECT_EQ(std::ranges::count(cluster.shards, NodeId(1), &PretendCluster::Shard::primary), 0);
+}
+
+// [member.moves-go-on]. On a quiet shard a stalled voter keeps up, and was waited for as successor.
+TEST_F(ReconcilerTest, AMoveWaitsForNoStalledSuccessor) {
+  PretendCluster cluster(5, 1, 3, 1);
+  Run(&cluster, std::chrono::seconds(20));
+  const Nodes place = cluster.state.map.PlaceOf(ShardId(0));
+  Nodes target = Without({NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)}, place);
+  target.push_back(place[1]);
+  cluster.nodes[place[1]].log_stalled_ms = 10'000;
+  cluster.state.map.moves[ShardId(0)] = {target, ring::MoveCause::kBalance};
+  Run(&cluster, std::chrono::seconds(10));
+  EXPECT_TRUE(IsSameSet(NodesOf(cluster.shards[0].members.voters), target))
+      << cluster.last.moves[ShardId(0)].stuck;
 }
 
 TEST_F(ReconcilerTest, TwoFullDisksOfThreeMoveOntoAnEmptyOne) {
