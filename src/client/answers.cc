@@ -149,7 +149,9 @@ void Engine::OnError(Call* call, const proto::Error& error) {
   if (why.effect() == Effect::kUnknown) call->may_have_happened = true;
   call->last_error = {why.code(), node->Name() + ": " + why.message(), why.effect()};
   call->last_error.set_retry_after(why.retry_after());
-  if (call->target == Call::Target::kNode) return Fail(call, call->last_error);
+  // A node that is too busy for its status must not pass for one that is down.
+  const bool asks_again = why.code() == Code::kOverloaded && call->request.has_get_node_status();
+  if (call->target == Call::Target::kNode && !asks_again) return Fail(call, call->last_error);
   if (call->target == Call::Target::kAnyNode) nodes_.Misled(node, call->last_error);
   switch (why.code()) {
     case Code::kNotPrimary: return OnNotPrimary(call, NodeId(error.primary_hint()));

@@ -296,6 +296,15 @@ void HttpServer::TakeNoMore() {
   taken.get_future().wait();
 }
 
+void HttpServer::Repeat(Duration pause, env::Task task) {
+  loop_.Post([this, pause, task = std::move(task)] {
+    loop_.RunAt(loop_.Now() + pause, [this, pause, task] {
+      task();
+      Repeat(pause, task);
+    });
+  });
+}
+
 bool HttpServer::MakeRoom() {
   std::erase_if(guests_, [](const auto& one) { return one.second.expired(); });
   if (guests_.size() + acceptors_.size() < kConnectionsMax) return true;  // Each may hold one.

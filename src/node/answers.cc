@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -134,56 +135,76 @@ proto::Response Node::AnswerMap(const proto::GetMap& asked) const {
   return response;
 }
 
-void Node::AnswerStatus(const proto::GetNodeStatus& asked, Reply reply) {
-  OnControl([this, asked, reply = std::move(reply)] {
-    const MonotonicTime now = services_.loops.front()->Now();
-    const bool is_known =
-        glance_.at != kNever && now - glance_.at < kGlanceMax && glance_.busiest == asked.busiest();
-    if (asked.busiest() > 0 && is_known) return reply(StatusWith(glance_.replicas, asked));
-    const LoopSet& loops = replicas_.loops();
-    const std::size_t key_bytes = asked.hot_keys() ? kHotKeyBytesMax / loops.size() : 0;
-    const std::string waited_for = waiting_for_.Get();
-    GatherReplicas<Part>(
-        services_.loops.front(), loops.all(),
-        [meta = loops.meta_shard(), key_bytes, busiest = asked.busiest()](
-            ShardLoop& loop, replica::Replica& replica, Part* part) {
-          part->Add(replica);
-          if (busiest > 0) return part->AddIfBusy(replica, busiest, loop.Now());
-          part->AddStatus(replica, replica.shard() == meta, key_bytes, loop.Now());
-        },
-        [this, asked, now, waited_for, reply](std::vector<Part> parts) {
-          proto::NodeStatus replicas;
-          std::uint64_t digest = 0;
-          std::uint64_t log_bytes = 0;
-          std::uint64_t quiesced = 0;
-          Duration apply_lag{0};
-          AddBusiest(parts, asked.busiest(), &replicas);
-          for (Part& part : parts) {
-            for (auto& one : *part.replicas.mutable_replicas())
-              *replicas.add_replicas() = std::move(one);
-            if (part.replicas.has_meta_replica())
-              *replicas.mutable_meta_replica() = part.replicas.meta_replica();
-            digest += part.digest;
-            log_bytes += part.log_bytes;
-            quiesced += part.quiesced;
-            apply_lag = std::max(apply_lag, part.apply_lag);
-          }
-          replicas.set_replicas_digest(digest);
-          Count("log_entries_bytes", log_bytes, &replicas);
-          Count("replicas_quiesced", quiesced, &replicas);
-          Count("apply_lag_ms", Milliseconds(apply_lag), &replicas);
-          if (waited_for.empty()) {
-            const std::uint64_t behind = caught_up_ ? 0 : ShardsBehind(*map(), self_.node, parts);
-            caught_up_ = behind == 0;
-            Count("shards_behind", behind, &replicas);
-          }
-          if (asked.busiest() > 0) glance_ = {now, asked.busiest(), replicas};
-          proto::Response response = StatusWith(std::move(replicas), asked);
-          // It may have begun to serve since its replicas were counted.
-          if (!waited_for.empty()) response.mutable_node_status()->set_waiting_for(waited_for);
-          reply(std::move(response));
-        });
+void Node::AskStatus(StatusQuestion question) {
+  OnControl([this, question = std::move(question)]() mutable {
+    if (HasGlance(question.what))
+      return question.reply(StatusWith(glance_.replicas, question.what));
+    status_queue_.Add(std::move(question), Now());
+    if (!std::exchange(gathers_status_, true)) OnControl([this] { AnswerNextStatus(); });
   });
+}
+
+void Node::AnswerNextStatus() {
+  std::optional<StatusQuestion> next = status_queue_.Take(Now());
+  gathers_status_ = next.has_value();
+  if (!next) return;
+  GatherStatus(next->what, [this, reply = std::move(next->reply)](proto::Response response) {
+    OnControl([this] { AnswerNextStatus(); });
+    reply(std::move(response));
+  });
+}
+
+bool Node::HasGlance(const proto::GetNodeStatus& asked) const {
+  return asked.busiest() > 0 && glance_.busiest == asked.busiest() &&
+         Now() - glance_.at < kGlanceMax;
+}
+
+void Node::GatherStatus(const proto::GetNodeStatus& asked, Reply reply) {
+  if (HasGlance(asked)) return reply(StatusWith(glance_.replicas, asked));
+  const MonotonicTime now = Now();
+  const LoopSet& loops = replicas_.loops();
+  const std::size_t key_bytes = asked.hot_keys() ? kHotKeyBytesMax / loops.size() : 0;
+  const std::string waited_for = waiting_for_.Get();
+  GatherReplicas<Part>(
+      services_.loops.front(), loops.all(),
+      [meta = loops.meta_shard(), key_bytes, busiest = asked.busiest()](
+          ShardLoop& loop, replica::Replica& replica, Part* part) {
+        part->Add(replica);
+        if (busiest > 0) return part->AddIfBusy(replica, busiest, loop.Now());
+        part->AddStatus(replica, replica.shard() == meta, key_bytes, loop.Now());
+      },
+      [this, asked, now, waited_for, reply = std::move(reply)](std::vector<Part> parts) {
+        proto::NodeStatus replicas;
+        std::uint64_t digest = 0;
+        std::uint64_t log_bytes = 0;
+        std::uint64_t quiesced = 0;
+        Duration apply_lag{0};
+        AddBusiest(parts, asked.busiest(), &replicas);
+        for (Part& part : parts) {
+          for (auto& one : *part.replicas.mutable_replicas())
+            *replicas.add_replicas() = std::move(one);
+          if (part.replicas.has_meta_replica())
+            *replicas.mutable_meta_replica() = part.replicas.meta_replica();
+          digest += part.digest;
+          log_bytes += part.log_bytes;
+          quiesced += part.quiesced;
+          apply_lag = std::max(apply_lag, part.apply_lag);
+        }
+        replicas.set_replicas_digest(digest);
+        Count("log_entries_bytes", log_bytes, &replicas);
+        Count("replicas_quiesced", quiesced, &replicas);
+        Count("apply_lag_ms", Milliseconds(apply_lag), &replicas);
+        if (waited_for.empty()) {
+          const std::uint64_t behind = caught_up_ ? 0 : ShardsBehind(*map(), self_.node, parts);
+          caught_up_ = behind == 0;
+          Count("shards_behind", behind, &replicas);
+        }
+        if (asked.busiest() > 0) glance_ = {now, asked.busiest(), replicas};
+        proto::Response response = StatusWith(std::move(replicas), asked);
+        // It may have begun to serve since its replicas were counted.
+        if (!waited_for.empty()) response.mutable_node_status()->set_waiting_for(waited_for);
+        reply(std::move(response));
+      });
 }
 
 proto::Response Node::StatusWith(proto::NodeStatus replicas,

@@ -28,6 +28,11 @@ struct Incoming {
   std::shared_ptr<replica::RequestTrace> trace = nullptr;
 };
 
+/// [node.loops-take-turns]
+inline const void* AskerOf(const std::shared_ptr<const env::Requester>& requester) {
+  return requester == nullptr ? nullptr : requester->asker();
+}
+
 /// Point requests of one connection that came together (decision 0039). Each is answered once,
 /// in one of the ways below. Thread-safe.
 class IncomingPoints {

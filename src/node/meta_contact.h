@@ -2,6 +2,7 @@
 // operators ask, and the part of the primary where its replica leads.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -63,7 +64,7 @@ class MetaContact {
   }
   void OnReport(const env::PeerIdentity& from, const proto::NodeReport& report);
   void OnOrder(NodeId from, const proto::ShardOrder& order);
-  /// When the meta group last said that it has no newer map than this node.
+  /// When the meta group last said that it has no newer map than this node. Any thread.
   [[nodiscard]] MonotonicTime map_confirmed_at() const { return map_confirmed_at_; }
   /// What an operator asks.
   void Handle(proto::MetaRequest request, std::shared_ptr<const auth::Identity> asker,
@@ -86,7 +87,7 @@ class MetaContact {
   /// Who leads, by the newest heartbeat.
   Term term_;
   NodeId leader_;
-  MonotonicTime map_confirmed_at_ = kNever;
+  std::atomic<MonotonicTime> map_confirmed_at_{kNever};
   bool shutting_down_ = false;
   bool stopped_ = false;
 };

@@ -44,6 +44,7 @@
 #include "node/seen_lives.h"
 #include "node/services.h"
 #include "node/shard_recovery.h"
+#include "node/status_queue.h"
 #include "node/waiting_for.h"
 #include "replica/replica.h"
 #include "ring/cluster_config.h"
@@ -91,6 +92,8 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   using Reply = replica::Reply;
   /// Whether somebody may do that here, as auth::Check. Any thread.
   [[nodiscard]] Status Check(const auth::Identity& who, auth::Right right) const;
+  /// Whether what Check goes by is new enough for an order, as CheckGrantsAreFresh. Any thread.
+  [[nodiscard]] Status CheckFresh(const auth::Identity* who) const;
   /// Somebody was refused before he came here: for the cluster's events. `why` names him, and holds
   /// no text of his own. Any thread.
   void NoteDenial(const Status& why) { denials_.Note(why.message(), Now()); }
@@ -181,7 +184,11 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
 
   // answers.cc: what needs no shard.
   [[nodiscard]] proto::Response AnswerMap(const proto::GetMap& asked) const;
-  void AnswerStatus(const proto::GetNodeStatus& asked, Reply reply);
+  /// Any thread; the three below on the control loop.
+  void AskStatus(StatusQuestion question);
+  void AnswerNextStatus();
+  [[nodiscard]] bool HasGlance(const proto::GetNodeStatus& asked) const;
+  void GatherStatus(const proto::GetNodeStatus& asked, Reply reply);
   [[nodiscard]] proto::Response StatusWith(proto::NodeStatus replicas,
                                            const proto::GetNodeStatus& asked) const;
   void FillStatus(proto::NodeStatus* status) const;
@@ -217,6 +224,8 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   std::optional<LeaveAnswers> leave_answers_;
 
   RoleNews role_news_;
+  StatusQueue status_queue_;
+  bool gathers_status_ = false;
   /// The busiest replicas as they were then.
   struct {
     MonotonicTime at = kNever;

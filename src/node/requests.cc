@@ -21,11 +21,6 @@ std::uint64_t OwnerOf(const Incoming& incoming) {
   return incoming.who == nullptr ? incoming.address : auth::NumberOf(*incoming.who);
 }
 
-/// [node.loops-take-turns]
-const void* AskerOf(const std::shared_ptr<const env::Requester>& requester) {
-  return requester == nullptr ? nullptr : requester->asker();
-}
-
 const auth::Access& AccessOf(const MapHolder::Map& map) {
   static const auth::Access kBeforeTheCluster;
   return map == nullptr ? kBeforeTheCluster : map->access;
@@ -85,6 +80,11 @@ Status Node::Check(const auth::Identity& who, auth::Right right) const {
   return auth::Check(AccessOf(map()), who, right);
 }
 
+Status Node::CheckFresh(const auth::Identity* who) const {
+  const bool serving = serving_.load(std::memory_order_acquire);
+  return CheckGrantsAreFresh(who, serving ? meta_->map_confirmed_at() : kNever, Now());
+}
+
 void Node::Handle(std::vector<Incoming> batch) {
   const MonotonicTime now = Now();
   const bool serving = serving_.load(std::memory_order_acquire);
@@ -110,7 +110,9 @@ void Node::Handle(std::vector<Incoming> batch) {
       }
     }
     if (request.has_get_node_status()) {
-      AnswerStatus(request.get_node_status(), std::move(incoming.reply));
+      const std::uint32_t timeout_ms = request.timeout_ms();
+      AskStatus({request.get_node_status(), std::move(incoming.reply), incoming.requester,
+                 timeout_ms == 0 ? kForever : DeadlineOf(timeout_ms, now)});
       continue;
     }
     if (!serving) {
@@ -237,8 +239,7 @@ void Node::HandleOperator(Incoming* asked) {
     proto::MetaRequest* meta = asked->request.mutable_meta();
     if (asked->who != nullptr) meta->set_who(NameInEvents(*asked->who, meta->who()));
     meta_->Handle(std::move(*meta), asked->who, asked->reply);
-  } else if (Status fresh = CheckGrantsAreFresh(asked->who.get(), meta_->map_confirmed_at(), Now());
-             !fresh.ok()) {
+  } else if (Status fresh = CheckFresh(asked->who.get()); !fresh.ok()) {
     asked->reply(wire::ErrorResponse(fresh));
   } else if (asked->request.has_recover_shard()) {
     recovery_->Recover(shard, asked->request.recover_shard(), std::move(asked->reply));

@@ -47,6 +47,9 @@ Result<std::string> HttpAccess::Check(const net::HttpRequest& request, auth::Rig
                     "the certificate is for cluster '" + who->cluster + "'");
     }
     if (const Status may = rules_.check(*who, right); !may.ok()) return may;
+    if (request.is_post && right == auth::Right::kOperate && rules_.check_fresh) {
+      if (const Status fresh = rules_.check_fresh(*who); !fresh.ok()) return fresh;
+    }
     return who->name;
   }
   const bool changes = right == auth::Right::kOperate;
@@ -72,6 +75,7 @@ Result<std::string> HttpAccess::Check(const net::HttpRequest& request, auth::Rig
 net::HttpAnswer Refusal(const Status& why) {
   const unsigned status = why.code() == Code::kUnauthenticated    ? 401
                           : why.code() == Code::kPermissionDenied ? 403
+                          : why.code() == Code::kUnavailable      ? 503
                                                                   : 400;
   return {.status = status, .body = why.message() + "\n"};
 }

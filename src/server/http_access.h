@@ -24,17 +24,20 @@ class HttpAccess {
     std::function<std::string()> cluster_name;
     /// As auth::Check, by what the cluster grants.
     std::function<Status(const auth::Identity&, auth::Right)> check;
+    /// Of an order, which goes on with the node's own rights: whether those grants are new enough.
+    std::function<Status(const auth::Identity&)> check_fresh = nullptr;
   };
   explicit HttpAccess(Rules rules) : rules_(std::move(rules)) {}
 
-  /// The name of who asks, which may be empty. kUnauthenticated, kPermissionDenied.
+  /// The name of who asks, which may be empty. kUnauthenticated, kPermissionDenied, and
+  /// kUnavailable where the node does not know.
   [[nodiscard]] Result<std::string> Check(const net::HttpRequest& request, auth::Right right) const;
 
  private:
   const Rules rules_;
 };
 
-/// 401, 403 or 400, with the reason.
+/// 401, 403, 503 or 400, with the reason.
 net::HttpAnswer Refusal(const Status& why);
 
 }  // namespace ringfort::server

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/clocks.h"
 #include "server/debug_pages.h"
 #include "server/http_access.h"
 
@@ -53,6 +54,10 @@ std::string WhatIsBehind(const proto::NodeStatus& status) {
   return std::to_string(behind->value()) + " of its shards have not caught up since it started";
 }
 
+net::HttpAnswer LoopHangs() {
+  return {.status = 503, .body = "a loop of the node hangs (/debug/threads shows where)\n"};
+}
+
 }  // namespace
 
 net::HttpAnswer Readiness(const proto::NodeStatus& status, Duration log_stalled_for, bool verbose) {
@@ -83,6 +88,17 @@ net::HttpAnswer Readiness(const proto::NodeStatus& status, Duration log_stalled_
   return answer;
 }
 
+HttpPages::HttpPages(Sources sources)
+    : sources_(std::move(sources)),
+      status_(sources_.status, net::MonotonicNow),
+      all_loops_([this](auto done) { sources_.after_all_loops([done] { done({}); }); },
+                 net::MonotonicNow) {}
+
+void HttpPages::EndOverdue() {
+  status_.EndIfOverdue();
+  all_loops_.EndIfOverdue();
+}
+
 bool HttpPages::AnswerDebug(const net::HttpRequest& request,
                             const net::HttpServer::Reply& reply) const {
   std::function<net::HttpAnswer()> make;
@@ -108,7 +124,7 @@ bool HttpPages::AnswerDebug(const net::HttpRequest& request,
 }
 
 void HttpPages::Answer(const net::HttpRequest& request, const Access& access,
-                       net::HttpServer::Reply reply) const {
+                       net::HttpServer::Reply reply) {
   if (request.path == "/" || request.path == "/pages") return reply({.body = kIndex});
   if (request.path.starts_with("/debug/")) {
     const Result<std::string> who = access(auth::Right::kOperate);
@@ -116,7 +132,9 @@ void HttpPages::Answer(const net::HttpRequest& request, const Access& access,
     if (AnswerDebug(request, reply)) return;
   }
   if (request.path == "/livez") {
-    return sources_.after_all_loops([reply = std::move(reply)] { reply({.body = "ok\n"}); });
+    return all_loops_.Ask([reply = std::move(reply)](const auto& passed) {
+      reply(passed == nullptr ? LoopHangs() : net::HttpAnswer{.body = "ok\n"});
+    });
   }
   const bool metrics = request.path == "/metrics";
   if (!metrics && request.path != "/readyz") {
@@ -127,9 +145,8 @@ void HttpPages::Answer(const net::HttpRequest& request, const Access& access,
     const Result<std::string> who = access(auth::Right::kStatus);
     if (!who.ok()) return reply(Refusal(who.status()));
   }
-  sources_.status([this, metrics, query = request.query,
-                   reply = std::move(reply)](proto::NodeStatus found) {
-    auto status = std::make_shared<proto::NodeStatus>(std::move(found));
+  status_.Ask([this, metrics, query = request.query, reply = std::move(reply)](const auto& status) {
+    if (status == nullptr) return reply(LoopHangs());
     sources_.pool->Post([this, metrics, query, reply, status] {
       if (!metrics) {
         return reply(Readiness(*status, sources_.log_stalled_for(), query.starts_with("verbose")));

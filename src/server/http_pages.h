@@ -5,12 +5,14 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <variant>
 
 #include "auth/rights.h"
 #include "env/loop.h"
 #include "monitor/metrics.h"
 #include "net/http_server.h"
 #include "ringfort/client.pb.h"
+#include "server/shared_look.h"
 
 namespace ringfort::server {
 
@@ -45,16 +47,21 @@ class HttpPages {
     /// Where pages are made: they may be long.
     env::Executor* pool = nullptr;
   };
-  explicit HttpPages(Sources sources) : sources_(std::move(sources)) {}
+  explicit HttpPages(Sources sources);
 
-  void Answer(const net::HttpRequest& request, const Access& access,
-              net::HttpServer::Reply reply) const;
+  void Answer(const net::HttpRequest& request, const Access& access, net::HttpServer::Reply reply);
+  /// Answers 503 to those who wait for a loop that hangs. To be called about once a second, and not
+  /// by a loop of the node.
+  void EndOverdue();
 
  private:
   /// Below /debug/. False: there is none.
   bool AnswerDebug(const net::HttpRequest& request, const net::HttpServer::Reply& reply) const;
 
   const Sources sources_;
+  // Anybody may ask for these.
+  SharedLook<proto::NodeStatus> status_;
+  SharedLook<std::monostate> all_loops_;
 };
 
 /// Whether the node can serve: 200, or 503 with the checks that failed. `verbose`: all checks, a

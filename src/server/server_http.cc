@@ -1,4 +1,5 @@
 // What a node shows over HTTP, from the parts that know it.
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -20,8 +21,8 @@ Status Server::OpenHttp() {
     request.mutable_get_node_status();
     std::vector<node::Incoming> asked;
     asked.push_back({std::move(request),
-                     [done = std::move(done)](const proto::Response& response) {
-                       done(response.node_status());
+                     [done = std::move(done)](proto::Response response) {
+                       done(std::move(*response.mutable_node_status()));
                      },
                      nullptr});
     node_->Handle(std::move(asked));
@@ -41,12 +42,13 @@ Status Server::OpenHttp() {
   pages_ = std::make_unique<HttpPages>(std::move(sources));
   const Result<bool> local = net::IsLocalOnly(http_listen_);
   if (!local.ok()) return {local.status().code(), "http_listen: " + local.status().message()};
-  access_ = std::make_unique<HttpAccess>(
-      HttpAccess::Rules{.keyring = trust_.keyring,
-                        .is_local = *local,
-                        .cluster_name = [this] { return node_->cluster_name(); },
-                        .check = [this](const auth::Identity& who,
-                                        auth::Right right) { return node_->Check(who, right); }});
+  access_ = std::make_unique<HttpAccess>(HttpAccess::Rules{
+      .keyring = trust_.keyring,
+      .is_local = *local,
+      .cluster_name = [this] { return node_->cluster_name(); },
+      .check = [this](const auth::Identity& who,
+                      auth::Right right) { return node_->Check(who, right); },
+      .check_fresh = [this](const auth::Identity& who) { return node_->CheckFresh(&who); }});
   if (services_.make_pages != nullptr) {
     ClientOptions client;
     client.seeds = {address_};
@@ -62,7 +64,8 @@ Status Server::OpenHttp() {
           // Pages also ask to learn what to offer, and a browser first comes without a token.
           const bool is_forged =
               who.status().code() == Code::kUnauthenticated && !request.token.empty();
-          if (is_forged || (!who.ok() && request.is_post)) node_->NoteDenial(who.status());
+          const bool is_denied = !who.ok() && who.status().code() != Code::kUnavailable;
+          if (is_forged || (is_denied && request.is_post)) node_->NoteDenial(who.status());
           return who;
         };
         if (more_pages_ != nullptr && more_pages_->Answer(request, access, reply)) return;
@@ -72,6 +75,7 @@ Status Server::OpenHttp() {
       *local ? nullptr : trust_.keyring);
   if (!http.ok()) return {http.status().code(), "http_listen: " + http.status().message()};
   http_ = *std::move(http);
+  http_->Repeat(std::chrono::seconds(1), [this] { pages_->EndOverdue(); });
   return Status::Ok();
 }
 

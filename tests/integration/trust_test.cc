@@ -74,6 +74,19 @@ class TrustTest : public testing::Test {
     })) << client.status().ToString();
     return *std::move(client);
   }
+  /// The whole answer to dave, who has a token of that role. `what`: "GET /metrics".
+  std::string AskPage(std::uint16_t port, auth::Role role, const std::string& what,
+                      const std::string& body = "") const {
+    const auto until = std::chrono::system_clock::now() + std::chrono::hours(1);
+    const auto token =
+        tls::MintTokenBy(certs_ + "/issuer.key",
+                         {.cluster = "test", .role = role, .name = "dave", .good_until = until});
+    net::RawSocket socket(port);
+    socket.Write(what + " HTTP/1.1\r\nAuthorization: Bearer " + *token +
+                 "\r\nX-Ringfort: 1\r\nContent-Length: " + std::to_string(body.size()) +
+                 "\r\nConnection: close\r\n\r\n" + body);
+    return socket.ReadToEnd();
+  }
 
   const ScratchDir dir_;
   const std::string certs_ = dir_.path() / "certs";
@@ -99,16 +112,7 @@ TEST_F(TrustTest, ThePageShowsEventsOnlyToWhoMayAskForThem) {
   for (const std::uint32_t node : {2U, 3U}) cluster_.Start(node, TlsOf(node));
   Client carol = Connect(Make(auth::Role::kOperator, "carol"));
   ASSERT_TRUE(carol.Rebalance(RebalanceAction::kPause).ok());
-  const auto page_of = [&](auth::Role role) {
-    const auto until = std::chrono::system_clock::now() + std::chrono::hours(1);
-    const auto token =
-        tls::MintTokenBy(certs_ + "/issuer.key",
-                         {.cluster = "test", .role = role, .name = "dave", .good_until = until});
-    net::RawSocket socket(port);
-    socket.Write("GET /status.json HTTP/1.1\r\nAuthorization: Bearer " + *token +
-                 "\r\nConnection: close\r\n\r\n");
-    return socket.ReadToEnd();
-  };
+  const auto page_of = [&](auth::Role role) { return AskPage(port, role, "GET /status.json"); };
   ASSERT_TRUE(Eventually(seconds(20), [&] {
     return page_of(auth::Role::kOperator).find("carol") != std::string::npos;
   }));
@@ -589,10 +593,19 @@ TEST_F(TrustTest, ANodeThatStartsAloneTakesNoOrderByOldGrants) {
   ASSERT_TRUE(
       Eventually(seconds(30), [&] { return cluster_.CaughtUp(carol) && !is_refused(carol); }));
   for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Kill(node);
-  cluster_.Start(1, TlsOf(1));
+  const std::uint16_t port = FreePort();
+  cluster_.Start(1, {TlsOf(1)[0], "--http_listen=127.0.0.1:" + std::to_string(port)});
   Client node = Connect(certs_ + "/1");
   EXPECT_TRUE(Eventually(seconds(5), [&] { return is_refused(carol); }));
   EXPECT_FALSE(is_refused(node));
+  // The page passes an order on with the node's own certificate.
+  const auto pause = [&] {
+    return AskPage(port, auth::Role::kOperator, "POST /action", R"({"action":"pause"})");
+  };
+  EXPECT_THAT(pause(), AllOf(HasSubstr(" 503 "), HasSubstr("has not heard the meta group")));
+  EXPECT_THAT(AskPage(port, auth::Role::kOperator, "GET /debug/threads"), HasSubstr(" 200 "));
+  for (const std::uint32_t other : {2U, 3U}) cluster_.Start(other, TlsOf(other));
+  EXPECT_TRUE(Eventually(seconds(20), [&] { return pause().find(" 200 ") != std::string::npos; }));
 }
 
 TEST_F(TrustTest, SighupHasTheFilesReadAtOnceAndNoDumpHoldsThem) {

@@ -429,6 +429,19 @@ TEST_F(EngineTest, ANodeIsAskedForItsStatusOnceAndDirectly) {
   EXPECT_EQ(Wait(handle).status().code(), Code::kInvalidArgument);
 }
 
+TEST_F(EngineTest, ANodeThatIsTooBusyForItsStatusIsAskedAgain) {
+  int refusals = 2;
+  cluster_.answer = [&](std::uint32_t,
+                        const proto::Request& request) -> std::optional<proto::Response> {
+    if (!request.has_get_node_status() || refusals-- <= 0) return std::nullopt;
+    return FakeCluster::Error(Code::kOverloaded, "too many wait", Effect::kNotApplied);
+  };
+  auto handle = std::make_shared<Awaited<Result<NodeStatusView>>>();
+  frontend_->NodeStatus(2, {}, Into(handle));
+  ASSERT_TRUE(Wait(handle).ok());
+  EXPECT_EQ((*handle->value)->node, 2u);
+}
+
 TEST_F(EngineTest, AVerifyGoesToThePrimaryWithoutASession) {
   auto handle = std::make_shared<Awaited<Result<std::uint64_t>>>();
   frontend_->StartVerify(1, {}, Into(handle));

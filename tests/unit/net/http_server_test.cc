@@ -197,6 +197,12 @@ TEST_F(HttpsTest, WhoSpeaksPlainlyIsToldHowToAsk) {
   EXPECT_TRUE(get().starts_with("HTTP/1.1 401 "));
 }
 
+TEST_F(HttpServerTest, RepeatsATask) {
+  const auto runs = std::make_shared<Mailbox<bool>>();
+  server_->Repeat(std::chrono::milliseconds(1), [runs] { runs->Put(true); });
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(runs->Next());
+}
+
 TEST_F(HttpServerTest, SaysThatItStops) {
   server_->TakeNoMore();
   EXPECT_TRUE(Says(Get("/"), "503", "the node is stopping (ask another)\n"));

@@ -3,9 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <memory>
 #include <vector>
 
+#include "node/status_queue.h"
 #include "tests/unit/node/lone_node.h"
+#include "wire/status_codec.h"
 
 namespace ringfort::node {
 namespace {
@@ -13,6 +17,15 @@ namespace {
 using namespace std::chrono_literals;  // NOLINT: tests only
 using Kind = proto::PeerMessage::BodyCase;
 using testing::SizeIs;
+
+struct Client final : env::Requester {
+  [[nodiscard]] std::uint64_t number() const override { return 1; }
+  [[nodiscard]] bool has_left() const override { return left; }
+  [[nodiscard]] bool has_limits() const override { return false; }
+  [[nodiscard]] Duration WaitToRead(MonotonicTime /*now*/) const override { return {}; }
+  void Charge(std::size_t /*bytes*/, MonotonicTime /*now*/) const override {}
+  bool left = false;
+};
 
 class BeginTest : public LoneNodeTest {
  protected:
@@ -55,6 +68,51 @@ TEST_F(BeginTest, TheFirstStartMakesVotersAndNotesIt) {
   Crash();
   Start();
   EXPECT_THAT(OwnStatus().replicas(), SizeIs(kShards)) << "and they last";
+}
+
+// [node.bounded]. Each question began a walk over all replicas at once, and all had their turn
+// between two requests.
+TEST_F(BeginTest, OnlyAFewWaitForTheStatusAndTheyTakeTurns) {
+  Start();
+  std::vector<std::shared_ptr<Client>> answered;
+  const auto ask = [&](const std::shared_ptr<Client>& client, std::size_t times) {
+    std::vector<Incoming> requests(times);
+    for (Incoming& one : requests) {
+      one.request.mutable_get_node_status();
+      one.requester = client;
+      one.reply = [&, client](const proto::Response& response) {
+        if (response.has_node_status()) answered.push_back(client);
+      };
+    }
+    process_->node->Handle(std::move(requests));
+  };
+  const auto greedy = std::make_shared<Client>();
+  const auto gone = std::make_shared<Client>();
+  const auto modest = std::make_shared<Client>();
+  ask(greedy, 1000);
+  ask(gone, 1);
+  gone->left = true;
+  ask(modest, 1);
+  for (int i = 0; i < 30; ++i) ask(std::make_shared<Client>(), 16);
+  ask(nullptr, 1);
+  process_->loop.RunTasks();
+  EXPECT_EQ(std::ranges::count(answered, greedy), 16);
+  EXPECT_EQ(std::ranges::count(answered, gone), 0);
+  EXPECT_EQ(std::ranges::count(answered, nullptr), 1) << "the node's own pages";
+  ASSERT_THAT(answered, SizeIs(256 + 15 + 1)) << "those who come late get one place each";
+  EXPECT_EQ(answered[1], modest);
+}
+
+// Where a loop hangs, a client's old questions must not keep out his new ones.
+TEST(StatusQueue, AQuestionGivesUpItsPlaceAtItsDeadline) {
+  StatusQueue queue;
+  std::vector<Code> told;
+  const auto reply = [&told](const proto::Response& response) {
+    told.push_back(wire::DecodeStatus(response.error()).code());
+  };
+  MonotonicTime now;
+  for (int i = 0; i < 100; ++i, now += 1s) queue.Add({{}, reply, nullptr, now + 700ms}, now);
+  EXPECT_EQ(told, std::vector(99, Code::kDeadlineExceeded));
 }
 
 // The run: this node votes, its log is lost, and a new voter at term 0 in its place votes again.
