@@ -23,8 +23,9 @@ void StatusQueue::Add(StatusQuestion question, MonotonicTime now) {
 std::optional<StatusQuestion> StatusQueue::Take(MonotonicTime now) {
   DropUnwanted(now);
   if (waiting_.empty()) return std::nullopt;
-  std::ranges::stable_partition(
-      waiting_, [this](const StatusQuestion& one) { return AskerOf(one.requester) != served_; });
+  std::stable_partition(waiting_.begin(), waiting_.end(), [this](const StatusQuestion& one) {
+    return AskerOf(one.requester) != served_;
+  });
   StatusQuestion next = std::move(waiting_.front());
   waiting_.pop_front();
   served_ = AskerOf(next.requester);
