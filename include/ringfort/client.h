@@ -174,8 +174,8 @@ class RINGFORT_EXPORT Client {
 
   /// The cluster map as a node that answers has it now.
   Result<ClusterView> Map(const CallOptions& options = {});
-  /// What a node says of itself. Asked once, that node only. kInvalidArgument: no such node in the
-  /// map.
+  /// What a node says of itself. Only that node is asked, and again only where it is overloaded.
+  /// kInvalidArgument: no such node in the map.
   Result<NodeStatusView> NodeStatus(std::uint32_t node, const NodeStatusOptions& options = {});
 
   // Asked of the meta group, which any node names; they go on until it answers or the timeout has

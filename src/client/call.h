@@ -34,7 +34,7 @@ struct Call {
     kPrimary,      ///< Of the request's shard.
     kAnyReplica,   ///< Of the request's shard.
     kAnyNode,      ///< Of the map, or of the seeds while there is no map.
-    kNode,         ///< That `node`, asked once.
+    kNode,         ///< That `node`, asked once; for its status again if it is overloaded.
     kMetaPrimary,  ///< Of the meta group; every node is asked who that is.
   };
 

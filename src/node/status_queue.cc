@@ -26,8 +26,10 @@ std::optional<StatusQuestion> StatusQueue::Take(MonotonicTime now) {
   std::stable_partition(waiting_.begin(), waiting_.end(), [this](const StatusQuestion& one) {
     return AskerOf(one.requester) != served_;
   });
-  StatusQuestion next = std::move(waiting_.front());
-  waiting_.pop_front();
+  auto first = std::ranges::find(waiting_, nullptr, &StatusQuestion::requester);
+  if (first == waiting_.end() || served_ == nullptr) first = waiting_.begin();
+  StatusQuestion next = std::move(*first);
+  waiting_.erase(first);
   served_ = AskerOf(next.requester);
   return next;
 }

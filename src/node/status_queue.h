@@ -31,7 +31,7 @@ class StatusQueue {
 
   /// Answers kOverloaded where there is no room.
   void Add(StatusQuestion question, MonotonicTime now);
-  /// Clients take turns. None: nobody waits.
+  /// Clients take turns, and the node itself may have every second one. None: nobody waits.
   std::optional<StatusQuestion> Take(MonotonicTime now);
 
  private:

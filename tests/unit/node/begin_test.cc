@@ -98,9 +98,9 @@ TEST_F(BeginTest, OnlyAFewWaitForTheStatusAndTheyTakeTurns) {
   process_->loop.RunTasks();
   EXPECT_EQ(std::ranges::count(answered, greedy), 16);
   EXPECT_EQ(std::ranges::count(answered, gone), 0);
-  EXPECT_EQ(std::ranges::count(answered, nullptr), 1) << "the node's own pages";
   ASSERT_THAT(answered, SizeIs(256 + 15 + 1)) << "those who come late get one place each";
-  EXPECT_EQ(answered[1], modest);
+  EXPECT_EQ(answered[1], nullptr) << "the node's own pages";
+  EXPECT_EQ(answered[2], modest);
 }
 
 // Where a loop hangs, a client's old questions must not keep out his new ones.
