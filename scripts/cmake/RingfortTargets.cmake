@@ -3,13 +3,9 @@
 # Warnings and sanitizers for one of our own targets. Generated code does not get the warnings.
 function(ringfort_compile_options target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wnon-virtual-dtor -Woverloaded-virtual)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # GCC 12 reports these for its own library's and coroutines' code.
-    target_compile_options(${target} PRIVATE -Wno-restrict -Wno-maybe-uninitialized -Wno-dangling-pointer)
-    if(CMAKE_UNITY_BUILD)
-      # It takes a source's unnamed namespace for a header's.
-      target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
-    endif()
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_UNITY_BUILD)
+    # It takes a source's unnamed namespace for a header's.
+    target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
   endif()
   if(RINGFORT_WARNINGS_ARE_ERRORS)
     target_compile_options(${target} PRIVATE -Werror)
@@ -50,7 +46,7 @@ function(ringfort_library folder)
       $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
       $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
     target_link_libraries(${target} PUBLIC ${ARG_LINKS} PRIVATE ${ARG_PRIVATE_LINKS})
-    target_compile_features(${target} PUBLIC cxx_std_20)  # For who uses the installed package.
+    target_compile_features(${target} PUBLIC cxx_std_23)  # For who uses the installed package.
     ringfort_compile_options(${target})
   else()
     add_library(${target} INTERFACE)
@@ -72,7 +68,7 @@ function(ringfort_program name)
 endfunction()
 
 # What nearly every file needs, and what those need that know a message.
-set(RINGFORT_STANDARD_HEADERS <algorithm> <atomic> <charconv> <chrono> <condition_variable> <deque> <filesystem> <fstream>
+set(RINGFORT_STANDARD_HEADERS <algorithm> <atomic> <charconv> <chrono> <condition_variable> <deque> <filesystem> <format> <fstream>
   <functional> <future> <map> <memory> <optional> <random> <set> <span> <sstream> <thread> <unordered_map> <variant>)
 set(RINGFORT_PROTOBUF_HEADERS <ringfort/client.pb.h> <ringfort/disk.pb.h> <ringfort/meta.pb.h> <ringfort/peer.pb.h>)
 
@@ -97,6 +93,10 @@ function(ringfort_optimize_less target level)
     target_compile_options(${target} PRIVATE ${level})
     if(NOT RINGFORT_SANITIZE)
       target_compile_options(${target} PRIVATE -g0)
+      get_target_property(type ${target} TYPE)
+      if(type STREQUAL "STATIC_LIBRARY")  # GCC refuses the libraries' headers: they were precompiled with -O2.
+        set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+      endif()
     endif()
   endif()
 endfunction()
@@ -106,7 +106,7 @@ endfunction()
 function(ringfort_build_quickly target)
   ringfort_optimize_less(${target} -Og)
   if(GOLD_PROGRAM)
-    target_link_options(${target} PRIVATE -fuse-ld=gold)
+    set_target_properties(${target} PROPERTIES LINKER_TYPE GOLD)
   endif()
 endfunction()
 

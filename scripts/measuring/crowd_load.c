@@ -133,7 +133,7 @@ int main(int argc, char **argv) {
       static unsigned char in[1 << 16];
       struct connection *c = events[ready].data.ptr;
       const ssize_t size = recv(c->fd, in, sizeof in, 0);
-      if (size <= 0) epoll_ctl(poller, EPOLL_CTL_DEL, c->fd, NULL);
+      if (size <= 0) epoll_ctl(poller, EPOLL_CTL_DEL, c->fd, nullptr);
       if (size > 0) ask(c->fd, take_answers(c, in, size));
     }
   }

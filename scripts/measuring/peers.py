@@ -23,7 +23,7 @@ def Load(source):
     program = ROOT / "build/peers" / source.stem
     if not program.exists() or program.stat().st_mtime < source.stat().st_mtime:
         program.parent.mkdir(parents=True, exist_ok=True)
-        compiler = ["go", "build"] if source.suffix == ".go" else ["cc", "-O2"]
+        compiler = ["go", "build"] if source.suffix == ".go" else ["cc", "-std=gnu23", "-O2"]
         Output([*compiler, "-o", program, source], env=dict(os.environ, GO111MODULE="off", GOPATH="/usr/share/gocode"))
     return program
 

@@ -13,7 +13,7 @@ set_target_properties(ringfort_shared PROPERTIES
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/client.map)
 target_include_directories(ringfort_shared INTERFACE
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_compile_features(ringfort_shared INTERFACE cxx_std_20)
+target_compile_features(ringfort_shared INTERFACE cxx_std_23)
 target_link_options(ringfort_shared PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/client.map)
 ringfort_compile_options(ringfort_shared)
 

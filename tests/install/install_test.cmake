@@ -69,7 +69,9 @@ run(${CMAKE_COMMAND} -E env PKG_CONFIG_PATH=${pc_dir} pkg-config --cflags --libs
 string(STRIP "${output}" flags)
 separate_arguments(flags UNIX_COMMAND "${flags}")
 separate_arguments(more_flags UNIX_COMMAND "${CXX_FLAGS}")
-run(${C_COMPILER} -std=c11 -Wall -Wextra -Wpedantic -Werror ${more_flags}
+# Bindings of other languages read the header with compilers of their own, so it asks for no more than C11.
+run(${C_COMPILER} -std=c11 -Wall -Wextra -Wpedantic -Werror -fsyntax-only -x c ${prefix}/include/ringfort/c.h)
+run(${C_COMPILER} -std=c23 -Wall -Wextra -Wpedantic -Werror ${more_flags}
     ${SOURCE_DIR}/tests/integration/languages/c_client.c -o ${WORK_DIR}/c_client ${flags} -Wl,-rpath,${lib_dir})
 run(${PYTHON} ${SOURCE_DIR}/tests/install/c_interface.py ${SOURCE_DIR}/tests/install/c_first_release.h
     ${prefix}/include/ringfort/c.h ${lib_dir}/libringfort-c.so ${C_COMPILER})

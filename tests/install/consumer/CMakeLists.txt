@@ -1,5 +1,5 @@
 # A project that knows Ringfort only as an installed package.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 
 find_package(ringfort 0.11 REQUIRED)

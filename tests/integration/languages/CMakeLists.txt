@@ -2,8 +2,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_executable(c_client c_client.c)
-set_target_properties(c_client PROPERTIES
-  C_STANDARD 11 C_EXTENSIONS OFF RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+set_target_properties(c_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 target_compile_options(c_client PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow)
 target_link_libraries(c_client PRIVATE ringfort_c)
 
