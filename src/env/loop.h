@@ -12,7 +12,8 @@
 
 namespace ringfort::env {
 
-using Task = std::function<void()>;
+/// Moved from hand to hand and never copied, so it may own a request or a batch of messages.
+using Task = std::move_only_function<void()>;
 
 /// Names one pending timer of one loop; 0 names none.
 using TimerId = std::uint64_t;

@@ -161,7 +161,7 @@ void BlockingPool::Work() {
     if (stopping_) return;
     ++running_;
     {
-      const env::Task task = queue_.Pop();  // Its destructor may post.
+      env::Task task = queue_.Pop();  // Its destructor may post.
       lock.unlock();
       TaskTimer timer(this);
       task();

@@ -287,9 +287,7 @@ asio::awaitable<void> Connection::WaitUntilResumed() {
 }
 
 asio::awaitable<void> Connection::WaitForOtherClients() {
-  const auto enqueue = [this]<typename GoOn>(GoOn go_on) {
-    loop_->PostFor(*asker_, [go_on = std::make_shared<GoOn>(std::move(go_on))] { (*go_on)(); });
-  };
+  const auto enqueue = [this](auto go_on) { loop_->PostFor(*asker_, std::move(go_on)); };
   return asio::async_initiate<const asio::use_awaitable_t<>&, void()>(enqueue, asio::use_awaitable);
 }
 

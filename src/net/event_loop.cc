@@ -104,7 +104,7 @@ void EventLoop::RunAsked(MonotonicTime end) {
 void EventLoop::Defer(env::Task task) {
   if (!on_thread()) {
     // The sockets have just been looked at: what the task sends leaves without another look.
-    return asio::post(context_, [this, task = std::move(task)] {
+    return asio::post(context_, [this, task = std::move(task)] mutable {
       const bool ends_later = std::exchange(end_.is_scheduled, true);
       task();
       if (!ends_later) EndTurn();
@@ -167,7 +167,7 @@ void EventLoop::EndTurn() {
 
 void EventLoop::RunAll(std::vector<env::Task>* tasks) {
   end_.running.swap(*tasks);
-  for (const env::Task& task : end_.running) task();
+  for (env::Task& task : end_.running) task();
   end_.running.clear();
 }
 
@@ -218,7 +218,7 @@ void EventLoop::RunDueTimers() {
   const MonotonicTime now = Now();
   // Only what is due by one reading: a task that sets a timer for "now" does not starve the loop.
   while (!due_.empty() && due_.begin()->first <= now) {
-    const auto [id, task] = std::move(due_.begin()->second);
+    auto [id, task] = std::move(due_.begin()->second);
     due_.erase(due_.begin());
     timers_.erase(id);
     task();

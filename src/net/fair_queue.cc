@@ -39,7 +39,7 @@ void FairQueue::RunRound(Accounts::iterator next, bool is_credited) {
     if (!std::exchange(is_credited, false)) account.taken -= std::min(account.taken, share_);
     // A client that is alone by now takes nothing: all its connections go on.
     while (account.taken < share_ && !account.waiting.empty()) {
-      const env::Task go_on = std::move(account.waiting.front());
+      env::Task go_on = std::move(account.waiting.front());
       account.waiting.pop_front();
       go_on();
       if (loop_->Now() < end) continue;

@@ -297,10 +297,10 @@ void HttpServer::TakeNoMore() {
 }
 
 void HttpServer::Repeat(Duration pause, env::Task task) {
-  loop_.Post([this, pause, task = std::move(task)] {
-    loop_.RunAt(loop_.Now() + pause, [this, pause, task] {
+  loop_.Post([this, pause, task = std::move(task)] mutable {
+    loop_.RunAt(loop_.Now() + pause, [this, pause, task = std::move(task)] mutable {
       task();
-      Repeat(pause, task);
+      Repeat(pause, std::move(task));
     });
   });
 }

@@ -28,7 +28,7 @@ void GatherAsync(env::Loop* control, const std::vector<ShardLoop*>& loops,
   };
   auto all =
       std::make_shared<All>(All{std::vector<Found>(loops.size()), loops.size(), std::move(then)});
-  const env::Task done = [control, all] {
+  const auto done = [control, all] {
     control->Post([all] {
       if (--all->missing == 0) all->then(std::move(all->found));
     });
@@ -45,7 +45,7 @@ void Gather(env::Loop* control, const std::vector<ShardLoop*>& loops,
             std::function<Found(ShardLoop&)> look, std::function<void(std::vector<Found>)> then) {
   GatherAsync<Found>(
       control, loops,
-      [look = std::move(look)](ShardLoop& loop, Found* found, const env::Task& done) {
+      [look = std::move(look)](ShardLoop& loop, Found* found, env::Task done) {
         *found = look(loop);
         done();
       },

@@ -20,15 +20,14 @@ void IdentityKeeper::Save(std::function<void()> then) {
 
 void IdentityKeeper::SaveNow() {
   saving_ = true;
-  auto told = std::make_shared<Told>(std::exchange(unsaved_, {}));
-  pool_->Post([this, told, bytes = identity_.SerializeAsString()] {
+  pool_->Post([this, told = std::exchange(unsaved_, {}), bytes = identity_.SerializeAsString()] mutable {
     const Status status = store_->Save(bytes);
-    control_->Post([this, told, status] {
+    control_->Post([this, told = std::move(told), status] mutable {
       saving_ = false;
-      if (status.code() == Code::kDiskFull) return SaveLater(std::move(*told));
+      if (status.code() == Code::kDiskFull) return SaveLater(std::move(told));
       if (!status.ok()) return on_fatal_(status);
       if (!unsaved_.empty()) SaveNow();
-      for (const std::function<void()>& then : *told) then();
+      for (const std::function<void()>& then : told) then();
     });
   });
 }

@@ -23,7 +23,7 @@ class Inbox {
       const std::lock_guard lock(mutex_);
       ++posted_;
     }
-    loop_->Post([this, news = std::move(news)] {
+    loop_->Post([this, news = std::move(news)] mutable {
       Read();
       news();
       const std::lock_guard lock(mutex_);
@@ -64,7 +64,7 @@ class Inbox {
       reading_.swap(kept_);
       has_kept_ = false;
     }
-    for (const env::Task& news : reading_) news();
+    for (env::Task& news : reading_) news();
     reading_.clear();
   }
 

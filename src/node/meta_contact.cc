@@ -59,8 +59,7 @@ void MetaContact::Submit(proto::Request request, meta::MetaPrimary::OnReply then
   const ShardId shard = node_.replicas->loops().meta_shard();
   request.set_shard(shard.value());
   ShardLoop& loop = node_.replicas->loops().Of(shard);
-  auto submitted = std::make_shared<proto::Request>(std::move(request));
-  loop.loop()->Post([this, &loop, shard, submitted, then = std::move(then)] {
+  loop.loop()->Post([this, &loop, shard, request = std::move(request), then = std::move(then)] mutable {
     replica::Reply reply = [this, then](proto::Response response) {
       control()->Post([then, response = std::move(response)] { then(response); });
     };
@@ -69,9 +68,9 @@ void MetaContact::Submit(proto::Request request, meta::MetaPrimary::OnReply then
       return reply(
           wire::ErrorResponse(Status(Code::kNotPrimary, "this node is not in the meta group")));
     }
-    const auto left = std::chrono::milliseconds(submitted->timeout_ms());
+    const auto left = std::chrono::milliseconds(request.timeout_ms());
     // Also on full disks: to take a node in, or to drain one, is how operators make room.
-    replica->Submit({.body = std::move(*submitted),
+    replica->Submit({.body = std::move(request),
                      .reply = std::move(reply),
                      .deadline = loop.Now() + left,
                      .makes_room = true});

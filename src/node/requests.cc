@@ -129,8 +129,7 @@ void Node::Handle(std::vector<Incoming> batch) {
       continue;
     }
     if (request.has_meta() || request.has_recover_shard() || request.has_discard_void()) {
-      auto asked = std::make_shared<Incoming>(std::move(incoming));
-      OnControl([this, asked] { HandleOperator(asked.get()); });
+      OnControl([this, asked = std::move(incoming)] mutable { HandleOperator(&asked); });
       continue;
     }
     if (Status status = CheckShardRequest(request, loops.shards(), map_.level()); !status.ok()) {

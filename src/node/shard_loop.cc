@@ -163,10 +163,10 @@ void ShardLoop::RunInPool(replica::Pool pool, const void* asker, env::Task work,
   const bool applies = pool == replica::Pool::kApplies;
   if (applies) ++services_.totals->applies_posted;
   services_.pools.at(static_cast<std::size_t>(pool))
-      ->PostFor(asker, [this, applies, work = std::move(work), then = std::move(then)] {
+      ->PostFor(asker, [this, applies, work = std::move(work), then = std::move(then)] mutable {
         work();
         if (applies) ++services_.totals->applies_done;
-        services_.loop->Post(then);
+        services_.loop->Post(std::move(then));
       });
 }
 
@@ -327,11 +327,10 @@ void ShardLoop::DeliverSoon(const env::PeerIdentity& from,
   for (const wire::ShardMessage& one : messages) bytes += wire::EncodedBytesMax(one.message);
   undelivered_bytes_ += bytes;
   totals.undelivered_bytes += bytes;
-  auto posted = std::make_shared<std::vector<wire::ShardMessage>>(std::move(messages));
-  services_.loop->Post([this, from, posted, bytes] {
+  services_.loop->Post([this, from, messages = std::move(messages), bytes] mutable {
     undelivered_bytes_ -= bytes;
     services_.totals->undelivered_bytes -= bytes;
-    Deliver(from, std::move(*posted));
+    Deliver(from, std::move(messages));
   });
 }
 

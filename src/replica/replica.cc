@@ -302,13 +302,13 @@ void Replica::InPool(env::Task work, env::Task then, Pool pool, const void* aske
   auto span = std::make_shared<Span>();
   host_->RunInPool(
       pool, asker,
-      [host = host_, span, work = std::move(work)] {
+      [host = host_, span, work = std::move(work)] mutable {
         span->begin = host->Now();
         work();
         span->end = host->Now();
       },
       // Null at the end of the replica itself, whose senders still let go of files in the pool.
-      [this, self = weak_from_this().lock(), span, then = std::move(then)] {
+      [this, self = weak_from_this().lock(), span, then = std::move(then)] mutable {
         if (self != nullptr) load_.SpentInPool(span->end - span->begin, span->end);
         then();
       });

@@ -33,7 +33,7 @@ class Chore {
   const Duration pause_;
   env::Loop* const loop_;
   env::Executor* const pool_;
-  const env::Task task_;
+  env::Task task_;
 };
 
 }  // namespace ringfort::server

@@ -27,11 +27,15 @@ Status Server::OpenHttp() {
                      nullptr});
     node_->Handle(std::move(asked));
   };
-  sources.after_all_loops = [this](const env::Task& then) {
-    const auto left = std::make_shared<std::atomic<std::size_t>>(loops_.size());
+  sources.after_all_loops = [this](env::Task then) {
+    struct Round {
+      std::atomic<std::size_t> left;
+      env::Task then;
+    };
+    const auto round = std::make_shared<Round>(loops_.size(), std::move(then));
     for (const auto& loop : loops_) {
-      loop->Post([left, then] {
-        if (--*left == 0) then();
+      loop->Post([round] {
+        if (--round->left == 0) round->then();
       });
     }
   };

@@ -71,7 +71,7 @@ env::TimerId SimLoop::RunAt(MonotonicTime when, env::Task task) {
   pending_.insert(timer);
   const MonotonicTime at = clock_->TrueTime(when) + Between(random_, 0us, 200us);
   events_->At(at, process_, "timer", [this, timer, task = std::move(task)]() mutable {
-    Run([this, timer, task = std::move(task)] {
+    Run([this, timer, task = std::move(task)] mutable {
       if (pending_.erase(timer) != 0) task();
     });
   });

@@ -18,15 +18,15 @@ void ClientLoop::Post(env::Task task) {
   if (world_->on_thread()) {
     return world_->events().At(world_->Now(), &process_, "post", std::move(task));
   }
-  world_->Post([this, task = std::move(task)] {
-    world_->events().At(world_->Now(), &process_, "post", task);
+  world_->Post([this, task = std::move(task)] mutable {
+    world_->events().At(world_->Now(), &process_, "post", std::move(task));
   });
 }
 
 env::TimerId ClientLoop::RunAt(MonotonicTime when, env::Task task) {
   const env::TimerId timer = ++last_timer_;
   timers_.insert(timer);
-  world_->events().At(when, &process_, "timer", [this, timer, task = std::move(task)] {
+  world_->events().At(when, &process_, "timer", [this, timer, task = std::move(task)] mutable {
     if (timers_.erase(timer) != 0) task();
   });
   return timer;

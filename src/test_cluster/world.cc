@@ -72,7 +72,7 @@ void World::Post(env::Task task) {
   wake_.notify_one();
 }
 
-void World::Do(const env::Task& task) {
+void World::Do(env::Task task) {
   RF_CHECK(!on_thread()) << "a callback of a client calls its cluster, and would wait for ever";
   std::mutex mutex;
   std::condition_variable ended;
@@ -108,10 +108,10 @@ void World::Run() {
   };
   std::unique_lock lock(mutex_);
   while (!stops_) {
-    const std::deque<env::Task> mail = std::exchange(mail_, {});
+    std::deque<env::Task> mail = std::exchange(mail_, {});
     has_mail_ = false;
     lock.unlock();
-    for (const env::Task& task : mail) task();
+    for (env::Task& task : mail) task();
     do {
       events_.RunUntil(events_.now());  // What needs no time. A callback may have begun a call.
     } while (!may_rest() && events_.RunUntil(MonotonicTime::max(), may_rest));

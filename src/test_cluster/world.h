@@ -36,7 +36,7 @@ class World {
   /// Runs the task on the world's thread, in order.
   void Post(env::Task task);
   /// The same, and waits for its end. Not on the world's thread.
-  void Do(const env::Task& task);
+  void Do(env::Task task);
   [[nodiscard]] bool on_thread() const { return std::this_thread::get_id() == thread_.get_id(); }
   [[nodiscard]] MonotonicTime Now() const;
   [[nodiscard]] std::chrono::milliseconds Age();

@@ -91,7 +91,7 @@ class LogInMemory final : public LogStoreWorld {
   LogStore& store() override { return log_; }
   void Settle() override {
     while (!tasks_.empty()) {
-      const env::Task task = std::move(tasks_.front());
+      env::Task task = std::move(tasks_.front());
       tasks_.pop_front();
       task();
     }

@@ -57,7 +57,7 @@ class CheckersTest : public testing::Test {
     update.shard = kShard;
     LogOfNode(node).Append({update}, [](const Status&) {});
     while (!writing_.empty()) {
-      const env::Task task = std::move(writing_.front());
+      env::Task task = std::move(writing_.front());
       writing_.pop_front();
       task();
     }

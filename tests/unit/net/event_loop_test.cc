@@ -233,7 +233,7 @@ TEST(ALoop, GivesAskersAsMuchTimeAsItsOtherWork) {
   EventLoop loop;
   Mailbox<int> others_ran;
   int others = 0;
-  const env::Task other = [&] {
+  const std::function<void()> other = [&] {
     std::this_thread::sleep_for(std::chrono::milliseconds(4));
     ++others;
     loop.Post(other);
@@ -276,7 +276,7 @@ TEST(ATurn, WritesToPeersBeforeMostOfACrowd) {
 TEST(ATurn, EndsThoughATaskDefersItselfForEver) {
   EventLoop loop;
   Mailbox<bool> ran;
-  const env::Task again = [&] { loop.Defer(again); };
+  const std::function<void()> again = [&] { loop.Defer(again); };
   RunOn(&loop, again);
   loop.DeferWrite([&] { ran.Put(loop.on_thread()); });
   loop.Defer([&] {

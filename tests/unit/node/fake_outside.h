@@ -93,7 +93,7 @@ class HandPool final : public env::Executor {
     return task;
   }
   bool RunNewest() {
-    const env::Task task = TakeNewest();
+    env::Task task = TakeNewest();
     if (task) task();
     return task != nullptr;
   }

@@ -375,7 +375,7 @@ TEST_F(RepairedFollower, WhatASumFindsInReplacedDataIsNoDamageOfTheNew) {
   Append(3, {EntryOf(LogIndex(4), Verify())});
   follower_.Pass(40ms);
   ASSERT_TRUE(follower_.RunPool());  // It is applied, and the sum begins.
-  const env::Task sum = follower_.TakeFromPool();
+  env::Task sum = follower_.TakeFromPool();
   SendSnapshot(9);
   follower_.Settle();
   ASSERT_EQ(Applied(), LogIndex(9));

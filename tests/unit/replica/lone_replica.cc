@@ -66,7 +66,7 @@ void LoneReplica::Pass(Duration time) {
 
 bool LoneReplica::Sync() {
   if (disk_.empty()) return false;
-  const env::Task task = std::move(disk_.front());
+  env::Task task = std::move(disk_.front());
   disk_.pop_front();
   task();
   return true;
@@ -80,8 +80,8 @@ bool LoneReplica::RunPool() {
 
 env::Task LoneReplica::TakeFromPool() {
   RF_CHECK(!pool_.empty());
-  env::Task task = [first = std::move(pool_.front())] {
-    const auto& [work, then] = first;
+  env::Task task = [first = std::move(pool_.front())] mutable {
+    auto& [work, then] = first;
     work();
     then();
   };
@@ -89,9 +89,9 @@ env::Task LoneReplica::TakeFromPool() {
   return task;
 }
 
-void LoneReplica::RunExport(const env::Task& meanwhile) {
+void LoneReplica::RunExport(env::Task meanwhile) {
   RF_CHECK(!exports_.empty());
-  const auto [work, then] = std::move(exports_.front());
+  auto [work, then] = std::move(exports_.front());
   exports_.pop_front();
   work();
   meanwhile();

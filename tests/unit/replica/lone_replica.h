@@ -81,7 +81,7 @@ class LoneReplica final : public Host {
   /// The task that RunPool would run, for the caller to run later. There is one.
   env::Task TakeFromPool();
   /// The oldest of the exports that are held is done; `meanwhile` happens before it is heard of.
-  void RunExport(const env::Task& meanwhile = [] {});
+  void RunExport(env::Task meanwhile = [] {});
   void RunReadyPasses();
   /// Everything that can happen without the other members and the clock, does.
   void Settle();

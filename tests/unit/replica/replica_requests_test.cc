@@ -405,7 +405,7 @@ TEST_F(PrimaryWithColdCache, AWaitForTheStoreIsNoWaitForAMajority) {
     world_.Acknowledge(2);
     world_.RunReadyPasses();
   }
-  const env::Task held_up = world_.TakeFromPool();
+  env::Task held_up = world_.TakeFromPool();
   PassHearing(milliseconds(100));
   held_up();
   world_.Settle();

@@ -16,7 +16,7 @@ class MemoryLogStoreTest : public ::testing::Test {
   }
   void RunTasks() {
     while (!tasks_.empty()) {
-      const env::Task task = std::move(tasks_.front());
+      env::Task task = std::move(tasks_.front());
       tasks_.pop_front();
       task();
     }
