@@ -16,9 +16,6 @@
 // outlive the client, whose thread holds a copy of the strand until a moment after the handler.
 // The client outlives the call; arguments are copied. A handler with a cancellation slot cancels
 // the call: it ends by kCancelled, and its effect says whether a write may have happened.
-//
-// GCC 12 destroys aggregates and lists with strings wrongly when they are written as {...} inside a
-// co_await expression: give ScanRange and lists of keys a name before.
 #pragma once
 
 #include <functional>

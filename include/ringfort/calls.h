@@ -79,8 +79,7 @@ using MaxAge = std::optional<std::chrono::milliseconds>;
 /// where the time of a call went whose trace is sampled, to ClientOptions::on_call and to their own
 /// collector. Empty: none.
 ///
-/// It has no pointer into itself, as a short std::string has: GCC 12 copies the options of a call
-/// that is awaited byte by byte.
+/// It holds a copy of the text, and allocates nothing.
 class TraceParent {
  public:
   TraceParent() = default;

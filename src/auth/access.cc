@@ -67,7 +67,7 @@ bool HasOperator(const Access& access) {
   return std::ranges::any_of(access.grants, [](const auto& one) {
     const auto& [name, grants] = one;
     return !name.starts_with(kGroupMark) &&
-           std::ranges::find(grants, Role::kOperator, &Grant::role) != grants.end();
+           std::ranges::contains(grants, Role::kOperator, &Grant::role);
   });
 }
 

@@ -1,6 +1,8 @@
 // Bytes: shared immutable payloads, and numbers laid out in a fixed byte order.
 #pragma once
 
+#include <concepts>
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <memory>
@@ -42,17 +44,16 @@ class SharedBytes {
   std::size_t size_ = 0;
 };
 
-// Little-endian numbers for frames and log records. Unrolled, each is one instruction.
+// Little-endian numbers for frames and log records.
 
 /// `bytes` has room for sizeof(T).
-template <typename T>
+template <std::unsigned_integral T>
 void StoreLittle(char* bytes, T value) {
-  static_assert(std::is_unsigned_v<T>);
-#pragma GCC unroll 8
-  for (std::size_t i = 0; i < sizeof(T); ++i) bytes[i] = static_cast<char>(value >> (8 * i));
+  if constexpr (std::endian::native == std::endian::big) value = std::byteswap(value);
+  std::memcpy(bytes, &value, sizeof(T));
 }
 
-template <typename T>
+template <std::unsigned_integral T>
 void AppendLittle(std::string* out, T value) {
   char bytes[sizeof(T)];
   StoreLittle(bytes, value);
@@ -60,38 +61,24 @@ void AppendLittle(std::string* out, T value) {
 }
 
 /// Reads a T from `bytes`, which holds at least sizeof(T).
-template <typename T>
+template <std::unsigned_integral T>
 T LoadLittle(const char* bytes) {
-  static_assert(std::is_unsigned_v<T>);
-  T value = 0;
-#pragma GCC unroll 8
-  for (std::size_t i = 0; i < sizeof(T); ++i) {
-    value |= static_cast<T>(static_cast<unsigned char>(bytes[i])) << (8 * i);
-  }
-  return value;
+  T value;
+  std::memcpy(&value, bytes, sizeof(T));
+  return std::endian::native == std::endian::big ? std::byteswap(value) : value;
 }
 
 // Big-endian numbers for keys: they sort as bytes as they sort as numbers.
 
-template <typename T>
+template <std::unsigned_integral T>
 void AppendBig(std::string* out, T value) {
-  static_assert(std::is_unsigned_v<T>);
-  char bytes[sizeof(T)];
-  for (std::size_t i = 0; i < sizeof(T); ++i) {
-    bytes[i] = static_cast<char>(value >> (8 * (sizeof(T) - 1 - i)));
-  }
-  out->append(bytes, sizeof(T));
+  AppendLittle(out, std::byteswap(value));
 }
 
 /// Reads a T from `bytes`, which holds at least sizeof(T).
-template <typename T>
+template <std::unsigned_integral T>
 T LoadBig(const char* bytes) {
-  static_assert(std::is_unsigned_v<T>);
-  T value = 0;
-  for (std::size_t i = 0; i < sizeof(T); ++i) {
-    value = static_cast<T>(value << 8) | static_cast<unsigned char>(bytes[i]);
-  }
-  return value;
+  return std::byteswap(LoadLittle<T>(bytes));
 }
 
 }  // namespace ringfort

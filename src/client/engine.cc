@@ -62,7 +62,7 @@ void Engine::FindCluster(const std::vector<std::string>& seeds, MonotonicTime de
     std::string each;
     bool is_advised = false;  // Errors of the network say what to do, after a semicolon.
     for (const Node* seed : seeds_) {
-      is_advised = is_advised || seed->last_error.message().find("; ") != std::string::npos;
+      is_advised = is_advised || seed->last_error.message().contains("; ");
       each += (each.empty() ? "" : "; ") + (seed->last_error.ok()
                                                 ? seed->address + ": no answer in time"
                                                 : seed->last_error.message());

@@ -44,12 +44,12 @@ void Routing::Replace(ring::ClusterMap map) {
     // Where it moves to there is a primary before the move is done.
     for (NodeId id : map_.TargetOf(ShardId(static_cast<std::uint32_t>(i)))) {
       Node* node = Find(id);
-      if (std::find(shard.replicas.begin(), shard.replicas.end(), node) == shard.replicas.end()) {
+      if (!std::ranges::contains(shard.replicas, node)) {
         shard.replicas.push_back(node);
       }
     }
     const bool known =
-        std::find(map_nodes_.begin(), map_nodes_.end(), shard.primary) != map_nodes_.end();
+        std::ranges::contains(map_nodes_, shard.primary);
     if (!known) shard.primary = nullptr;
   }
 }

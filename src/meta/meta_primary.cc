@@ -132,8 +132,7 @@ bool MetaPrimary::AllAreHeard() const {
 }
 
 bool MetaPrimary::SomebodyJoins() const {
-  return std::ranges::find(state_->map.nodes, ring::NodeState::kJoining, &ring::NodeInfo::state) !=
-         state_->map.nodes.end();
+  return std::ranges::contains(state_->map.nodes, ring::NodeState::kJoining, &ring::NodeInfo::state);
 }
 
 void MetaPrimary::OnReport(const env::PeerIdentity& from, const proto::NodeReport& report) {

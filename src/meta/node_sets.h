@@ -12,7 +12,7 @@ namespace ringfort::meta {
 using Nodes = std::vector<NodeId>;
 
 inline bool Contains(const Nodes& nodes, NodeId node) {
-  return std::ranges::find(nodes, node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 inline bool IsSameSet(const Nodes& a, const Nodes& b) {

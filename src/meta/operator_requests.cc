@@ -233,7 +233,7 @@ void MetaPrimary::RunTransfer(const std::string& who, const proto::TransferPrima
                                                      " (give one of these)"));
   }
   const std::vector<NodeId>& place = state_->map.PlaceOf(shard);
-  if (std::ranges::find(place, to) == place.end() || state_->map.moves.contains(shard)) {
+  if (!std::ranges::contains(place, to) || state_->map.moves.contains(shard)) {
     return answer(Status(Code::kConditionFailed,
                          name + " is not on " + Name(to) + ", or moves (ringfortctl shard " +
                              ShardWord(state_->map, shard) + " shows where it is)"));
@@ -244,7 +244,7 @@ void MetaPrimary::RunTransfer(const std::string& who, const proto::TransferPrima
         Status(Code::kUnavailable, "no node says that it leads " + name + " (try again)"));
   }
   const std::vector<NodeId> healthy = reports_.HealthyVoters(*news, services_.control->Now());
-  if (std::ranges::find(healthy, to) == healthy.end()) {
+  if (!std::ranges::contains(healthy, to)) {
     return answer(Status(Code::kConditionFailed,
                          name + " cannot be led by " + Name(to) +
                              " now: it is down or lags (start it, or try again later)"));

@@ -117,7 +117,7 @@ void FillMove(ShardId shard, const ring::ClusterMap& map, const Progress& progre
   std::uint64_t sent = 0;
   std::uint64_t total = 0;
   for (const NodeId node : move.to) {
-    if (std::ranges::find(map.PlaceOf(shard), node) != map.PlaceOf(shard).end()) continue;
+    if (std::ranges::contains(map.PlaceOf(shard), node)) continue;
     const FollowerReport* follower = news->Find(node);
     const bool done = follower != nullptr && follower->caught_up;
     const bool sends = follower != nullptr && follower->total_bytes > 0;

@@ -11,6 +11,3 @@ set_target_properties(ringfort_net PROPERTIES UNITY_BUILD_MODE GROUP)
 get_target_property(sources ringfort_net SOURCES)
 set_source_files_properties(${sources} PROPERTIES UNITY_GROUP frames)
 set_source_files_properties(http_server.cc http_post.cc PROPERTIES UNITY_GROUP http)
-if(RINGFORT_BUILD_FUZZERS)
-  target_compile_options(ringfort_net PRIVATE -fno-sanitize=function)  # Clang 14 cannot compile coroutines with it.
-endif()

@@ -18,7 +18,7 @@ Status BadAddress(std::string_view text) {
 }  // namespace
 
 std::string Address::ToString() const {
-  const bool brackets = host.find(':') != std::string::npos;
+  const bool brackets = host.contains(':');
   return (brackets ? "[" + host + "]" : host) + ":" + std::to_string(port);
 }
 
@@ -30,7 +30,7 @@ Result<Address> ParseAddress(std::string_view text) {
   if (host.front() == '[') {
     if (host.size() < 3 || host.back() != ']') return BadAddress(text);
     host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
+  } else if (host.contains(':')) {
     return BadAddress(text);
   }
   Address address{std::string(host), 0};

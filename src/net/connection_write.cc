@@ -75,7 +75,7 @@ void Connection::WakeWriter() {
 }
 
 void Connection::WakeWriterAfter(EventLoop* sender) {
-  if (std::ranges::find(wakers_, sender) != wakers_.end()) return;
+  if (std::ranges::contains(wakers_, sender)) return;
   wakers_.push_back(sender);
   sender->DeferWrite([self = shared_from_this(), sender] {
     const std::lock_guard lock(self->mutex_);

@@ -41,7 +41,7 @@ Result<std::vector<Tcp::endpoint>> EndpointsOf(asio::io_context* context, const 
   if (error) return CannotListen(text, error);
   std::vector<Tcp::endpoint> endpoints;
   for (const auto& entry : found) {
-    const bool known = std::ranges::find(endpoints, entry.endpoint()) != endpoints.end();
+    const bool known = std::ranges::contains(endpoints, entry.endpoint());
     if (!known) endpoints.push_back(entry.endpoint());
   }
   return endpoints;

@@ -142,7 +142,7 @@ void NameLookup::OnAnswer(void* self, int status, int /*timeouts*/, ares_addrinf
   if (answer != nullptr) {
     for (const ares_addrinfo_node* node = answer->nodes; node != nullptr; node = node->ai_next) {
       const asio::ip::address address = AddressOf(node->ai_addr);
-      const bool known = std::ranges::find(addresses, address) != addresses.end();
+      const bool known = std::ranges::contains(addresses, address);
       if (!known && !address.is_unspecified()) addresses.push_back(address);
     }
     ares_freeaddrinfo(answer);

@@ -285,7 +285,7 @@ bool PeerLinks::IsLinkedToAnother(const env::PeerIdentity& peer) {
 }
 
 void PeerLinks::TakeUnknownPeer(NodeId node) {
-  if (peers_.contains(node) || std::ranges::find(unknown_peers_, node) != unknown_peers_.end())
+  if (peers_.contains(node) || std::ranges::contains(unknown_peers_, node))
     return;
   unknown_peers_.push_back(node);
   if (unknown_peers_.size() <= kUnknownPeersMax) return;
@@ -372,8 +372,7 @@ std::vector<std::pair<std::string, std::uint64_t>> PeerLinks::Counters() const {
   counters.emplace_back("peer_messages_too_large", too_large_.load(std::memory_order_relaxed));
   counters.emplace_back("peer_bytes", group_.waiting_bytes());
   const std::lock_guard lock(mutex_);
-  for (const auto& [id, dials] : dial_counts_) {
-    const NodeId node = id;  // Clang 14 lets no lambda capture a binding.
+  for (const auto& [node, dials] : dial_counts_) {
     const std::string name = "peer_" + std::to_string(node.value());
     counters.emplace_back(name + "_dials", dials);
     const auto count_age = [&](env::Lane lane, const char* what) {

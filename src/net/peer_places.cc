@@ -32,7 +32,7 @@ void PeerPlaces::Arrange() {
   places_.clear();
   for (const std::optional<Address>& place :
        {reached_, std::optional(planned_), before_, added_, heard_}) {
-    if (place && std::ranges::find(places_, *place) == places_.end()) places_.push_back(*place);
+    if (place && !std::ranges::contains(places_, *place)) places_.push_back(*place);
   }
   turn_ = 0;
 }

@@ -120,7 +120,7 @@ Bootstrap::Bootstrap(ring::ClusterConfig config, env::PeerIdentity self, Duratio
 }
 
 bool Bootstrap::IsConfigured(NodeId node) const {
-  return std::ranges::find(config_.nodes, node, &ring::NodeInfo::id) != config_.nodes.end();
+  return std::ranges::contains(config_.nodes, node, &ring::NodeInfo::id);
 }
 
 bool Bootstrap::Creates() const {

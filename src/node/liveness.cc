@@ -53,7 +53,7 @@ void Liveness::SetPeers(const std::vector<NodeId>& nodes) {
   clock_.SetPeers(nodes);
   stall_limit_.SetPeers(nodes);
   for (const auto& [node, peer] : peers()) {
-    peer->linked = std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+    peer->linked = std::ranges::contains(nodes, node);
     if (!peer->linked) peer->connected = false;
   }
   PeerTable next = peers();
@@ -205,7 +205,7 @@ void Liveness::RebuildLists(MonotonicTime now) {
     auto list = std::make_shared<LedShards>();
     for (const auto& [shard, led] : leads_) {
       if (left_out_[LoopOf(shard)]) continue;
-      const bool member = std::find(led.peers.begin(), led.peers.end(), node) != led.peers.end();
+      const bool member = std::ranges::contains(led.peers, node);
       if (member) list->emplace_back(shard, led.term);
     }
     if (*list == *peer->list) continue;

@@ -191,7 +191,7 @@ void LogCompactor::SayWhoHolds(const std::set<ShardId>& holders, const Shards& s
   if (holders.empty() || log_bytes <= 2 * std::max(options_.log_bytes_max, said_at_bytes_)) return;
   said_at_bytes_ = log_bytes;
   const ShardId shard = *holders.begin();
-  const bool is_void = std::ranges::find(shards, shard, &Kept::shard) == shards.end();
+  const bool is_void = !std::ranges::contains(shards, shard, &Kept::shard);
   say_("the log has grown to " + std::to_string(log_bytes >> 20) +
        " MiB: " + (is_void ? "a void copy" : "the replica") + " of shard " +
        std::to_string(shard.value()) + " keeps its oldest segment (see ringfortctl doctor)");

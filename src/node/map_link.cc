@@ -40,7 +40,7 @@ bool MapLink::HearsMeta() const {
 bool MapLink::IsPlacedOn(ShardId shard, NodeId node) const {
   const MapHolder::Map map = map_.Get();
   const auto has = [node](const std::vector<NodeId>& place) {
-    return std::ranges::find(place, node) != place.end();
+    return std::ranges::contains(place, node);
   };
   return shard <= map->meta_shard() && (has(map->PlaceOf(shard)) || has(map->TargetOf(shard)));
 }

@@ -145,7 +145,7 @@ void Replicas::Run() {
   const auto is_not_kept = [&](const proto::KeptData& kept) {
     const storage::ShardStore::Name name{ShardId(kept.shard()),
                                          storage::Generation(kept.generation())};
-    if (std::ranges::find(there, name) == there.end()) return true;
+    if (!std::ranges::contains(there, name)) return true;
     return std::ranges::any_of(recovery_.shards, [&](const storage::RecoveredShard& shard) {
       return shard.shard == name.shard && shard.generation == name.generation;
     });

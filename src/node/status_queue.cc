@@ -23,9 +23,8 @@ void StatusQueue::Add(StatusQuestion question, MonotonicTime now) {
 std::optional<StatusQuestion> StatusQueue::Take(MonotonicTime now) {
   DropUnwanted(now);
   if (waiting_.empty()) return std::nullopt;
-  std::stable_partition(waiting_.begin(), waiting_.end(), [this](const StatusQuestion& one) {
-    return AskerOf(one.requester) != served_;
-  });
+  std::ranges::stable_partition(
+      waiting_, [this](const StatusQuestion& one) { return AskerOf(one.requester) != served_; });
   auto first = std::ranges::find(waiting_, nullptr, &StatusQuestion::requester);
   if (first == waiting_.end() || served_ == nullptr) first = waiting_.begin();
   StatusQuestion next = std::move(*first);

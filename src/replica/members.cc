@@ -84,7 +84,7 @@ Result<LogIndex> Replica::ChangeMembers(const raft::MembersChange& change, Monot
 bool Replica::AwaitsElection(const std::vector<NodeId>& nodes, MonotonicTime now) const {
   if (!raft_.MayVote() || raft_.HasLivePrimary(now)) return false;
   return raft::QuorumHolds(raft_.members(), [&](ReplicaId id) {
-    return id == raft_.self() || std::ranges::find(nodes, NodeOf(id)) != nodes.end();
+    return id == raft_.self() || std::ranges::contains(nodes, NodeOf(id));
   });
 }
 

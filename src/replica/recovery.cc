@@ -85,7 +85,7 @@ Status Make(const RecoverySource& source, storage::ShardStore::Name to, const ra
 
 bool IsThere(const storage::ShardStore& store, storage::ShardStore::Name name) {
   const std::vector<storage::ShardStore::Name> names = store.List();
-  return std::ranges::find(names, name) != names.end();
+  return std::ranges::contains(names, name);
 }
 
 }  // namespace

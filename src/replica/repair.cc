@@ -123,7 +123,7 @@ void Replica::FinishRepair(const std::shared_ptr<Repair>& finished) {
     if (!log.IsCached(read_to + 1)) return ReadRestOfLog(finished);
     const auto newer =
         log.Cached(read_to + 1, log.last_index(), kRepeatedBytesMax - repair.above_bytes);
-    above.insert(above.end(), newer.begin(), newer.end());
+    above.append_range(newer);
   }
   const bool agree = std::ranges::all_of(above, [&](const raft::Entry& entry) {
     return log.TermAt(entry.index) == std::optional<Term>(entry.term);

@@ -22,7 +22,7 @@ std::vector<NodeId> ChooseVoters(std::span<const NodeInfo> nodes,
   };
   std::map<std::string, std::vector<Candidate>> zones;
   for (const NodeInfo& node : nodes) {
-    zones[node.zone].push_back({std::ranges::find(current, node.id) == current.end(), node.id});
+    zones[node.zone].push_back({!std::ranges::contains(current, node.id), node.id});
   }
   for (auto& [zone, candidates] : zones) std::ranges::sort(candidates);
 

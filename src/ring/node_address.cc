@@ -20,7 +20,7 @@ bool IsLetterOrDigit(char c) {
 
 bool Holds(std::string_view host, std::string_view others) {
   return std::ranges::all_of(host, [others](char c) {
-    return IsLetterOrDigit(c) || others.find(c) != std::string_view::npos;
+    return IsLetterOrDigit(c) || others.contains(c);
   });
 }
 
@@ -45,12 +45,12 @@ std::optional<std::string> WhyNoAddress(std::string_view address) {
       return "has an IPv6 host without its closing bracket";
     }
     host = host.substr(1, host.size() - 2);
-    if (!Holds(host, ":.%") || host.find(':') == std::string_view::npos) {
+    if (!Holds(host, ":.%") || !host.contains(':')) {
       return "has no IPv6 address in brackets";
     }
     return std::nullopt;
   }
-  if (host.find(':') != std::string_view::npos) return "has an IPv6 host without brackets";
+  if (host.contains(':')) return "has an IPv6 host without brackets";
   if (!Holds(host, ".-_")) {
     return "has a host with other bytes than letters, digits, '.', '-' and '_'";
   }

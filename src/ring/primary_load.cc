@@ -135,7 +135,7 @@ class LoadSpread {
   }
 
   [[nodiscard]] bool Holds(Node node, Shard shard) const {
-    return std::ranges::find(placement_[shard], nodes_[node].id) != placement_[shard].end();
+    return std::ranges::contains(placement_[shard], nodes_[node].id);
   }
 
   void Apply(const Shift& shift) {

@@ -12,7 +12,7 @@ using Shard = std::uint32_t;
 using Replicas = std::vector<std::vector<Node>>;
 
 bool Has(const std::vector<Node>& nodes, Node node) {
-  return std::ranges::find(nodes, node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 // The two sides that no path of handing primaries over connects, with the sink of primary_keep.cc
@@ -38,7 +38,7 @@ class Sides {
     }
     giving_[sink_] = too_much < 0;
     lacking_[sink_] = too_much > 0;
-    if (std::ranges::find(giving_, true) == giving_.end()) return;
+    if (!std::ranges::contains(giving_, true)) return;
     while (Extend()) continue;
   }
 

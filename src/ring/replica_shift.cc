@@ -165,7 +165,7 @@ void ReplicaShift::ReachBack(Node taker, Price price, std::vector<Reach>* reach)
 }
 
 bool ReplicaShift::Stood(Shard shard, Node node) const {
-  return std::ranges::find(standing_[shard], node) != standing_[shard].end();
+  return std::ranges::contains(standing_[shard], node);
 }
 
 // What the zones' least asks for on top of `nodes` must fit into the places left.
@@ -184,7 +184,7 @@ bool ReplicaShift::Fillable(std::span<const Node> nodes) const {
 
 bool ReplicaShift::CanTake(Shard shard, Node node) const {
   const std::vector<Node>& placed = placed_[shard];
-  if (placed.size() == replicas_ || std::ranges::find(placed, node) != placed.end()) return false;
+  if (placed.size() == replicas_ || std::ranges::contains(placed, node)) return false;
   std::array<Node, kReplicasMax> nodes;
   *std::ranges::copy(placed, nodes.begin()).out = node;
   return Fillable(std::span(nodes).first(placed.size() + 1));
@@ -192,7 +192,7 @@ bool ReplicaShift::CanTake(Shard shard, Node node) const {
 
 bool ReplicaShift::CanExchange(Shard shard, Node giver, Node taker) const {
   const std::vector<Node>& placed = placed_[shard];
-  if (std::ranges::find(placed, taker) != placed.end()) return false;
+  if (std::ranges::contains(placed, taker)) return false;
   if (shares_.zone_of[giver] == shares_.zone_of[taker]) return true;
   std::array<Node, kReplicasMax> nodes;
   std::ranges::replace_copy(placed, nodes.begin(), giver, taker);

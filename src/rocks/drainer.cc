@@ -18,7 +18,7 @@ Drainer::Drainer() : thread_([this](const std::stop_token& stop) { Run(stop); })
 void Drainer::Wake(Member* member) {
   {
     const std::lock_guard lock(mutex_);
-    if (std::ranges::find(queue_, member) != queue_.end()) return;
+    if (std::ranges::contains(queue_, member)) return;
     queue_.push_back(member);
   }
   changed_.notify_all();

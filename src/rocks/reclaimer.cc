@@ -29,8 +29,7 @@ bool IsWorthAMerge(std::uint64_t all, std::uint64_t live, std::uint64_t dead_min
 }
 
 bool Has(const std::vector<rocksdb::SstFileMetaData>& files, const rocksdb::SstFileMetaData& file) {
-  return std::ranges::find(files, file.file_number, &rocksdb::SstFileMetaData::file_number) !=
-         files.end();
+  return std::ranges::contains(files, file.file_number, &rocksdb::SstFileMetaData::file_number);
 }
 
 /// The next that has files, or the last.

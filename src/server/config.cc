@@ -68,7 +68,7 @@ class FirstMistake final : public google::protobuf::io::ErrorCollector {
     std::string field = Quoted(message);
     const bool named = !field.empty();
     if (!named) field = FieldBefore(OffsetOf(line, column));
-    const std::string what = named && message.find("has no field") != std::string::npos
+    const std::string what = named && message.contains("has no field")
                                  ? "there is no such field here"
                                  : Lowered(message);
     status_ = Status(Code::kInvalidArgument,

@@ -29,7 +29,7 @@ std::vector<std::string> DirectoriesOf(const std::string& controller, const std:
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     std::string mount = root + "/sys/fs/cgroup";
     if (controllers != ",,") {
-      if (controllers.find("," + controller + ",") == std::string::npos) continue;
+      if (!controllers.contains("," + controller + ",")) continue;
       mount += "/" + controller;
     }
     std::string group = line.substr(second + 1);

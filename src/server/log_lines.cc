@@ -3,11 +3,11 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <format>
 #include <array>
 #include <cerrno>
 #include <chrono>
 #include <condition_variable>
-#include <ctime>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -28,15 +28,9 @@ constexpr std::chrono::milliseconds kFlushMax{500};
 std::string JsonLine(std::uint32_t node, google::LogSeverity severity,
                      std::chrono::microseconds since_1970, const std::string& at,
                      const std::string& message) {
-  const std::time_t seconds = std::chrono::duration_cast<std::chrono::seconds>(since_1970).count();
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 32> second{};
-  std::strftime(second.data(), second.size(), "%Y-%m-%dT%H:%M:%S", &parts);
-  const std::string microseconds = std::to_string(1'000'000 + since_1970.count() % 1'000'000);
   constexpr std::array kLevels{"info", "warning", "error", "fatal"};
   const nlohmann::ordered_json line = {
-      {"time", second.data() + ("." + microseconds.substr(1) + "Z")},
+      {"time", std::format("{:%FT%TZ}", std::chrono::sys_time<std::chrono::microseconds>(since_1970))},
       {"level", kLevels.at(static_cast<std::size_t>(severity))},
       {"node", node},
       {"message", message},

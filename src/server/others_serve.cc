@@ -24,7 +24,7 @@ std::set<ShardId> ShardsOn(const ring::ClusterMap& map, NodeId node) {
   std::set<ShardId> shards;
   for (ShardId shard(0); shard <= map.meta_shard(); ++shard) {
     const auto holds = [&](const std::vector<NodeId>& nodes) {
-      return std::ranges::find(nodes, node) != nodes.end();
+      return std::ranges::contains(nodes, node);
     };
     if (holds(map.PlaceOf(shard)) || holds(map.TargetOf(shard))) shards.insert(shard);
   }

@@ -1,7 +1,7 @@
 #include "server/request_steps.h"
 
+#include <format>
 #include <chrono>
-#include <cstdio>
 #include <string>
 
 namespace ringfort::server {
@@ -35,10 +35,7 @@ std::size_t PlaceOf(const ReadTimes& times) {
 
 /// "12.3 ms"
 std::string Text(Duration duration) {
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), "%.1f ms",
-                std::chrono::duration<double, std::milli>(duration).count());
-  return text.data();
+  return std::format("{:.1f} ms", std::chrono::duration<double, std::milli>(duration).count());
 }
 
 }  // namespace

@@ -263,7 +263,7 @@ std::string WhyFailed(const SSL* session, const std::string& error) {
   if (verified != X509_V_OK) {
     return std::string("its certificate is not taken: ") + X509_verify_cert_error_string(verified);
   }
-  if (error.find("wrong version number") != std::string::npos) {
+  if (error.contains("wrong version number")) {
     return "the other side does not speak TLS 1.3 (start the node with --tls=DIR)";
   }
   return error;

@@ -31,7 +31,7 @@ Result<Secret> Secret::Load(const std::string& path) {
                   path + " has " + std::to_string(bytes->size()) +
                       " bytes, a secret has 32 at least (head -c 32 /dev/urandom > FILE)");
   }
-  return Secret(*bytes);  // Of a move, GCC 12 gives a false warning.
+  return Secret(std::move(*bytes));
 }
 
 std::string Secret::Prove(std::string_view side, std::string_view said) const {

@@ -157,7 +157,7 @@ bool IsFor(const Json& claims, const std::string& cluster) {
   const auto found = claims.find("aud");
   if (found == claims.end()) return false;
   if (found->is_string()) return *found == cluster;
-  return found->is_array() && std::ranges::find(*found, Json(cluster)) != found->end();
+  return found->is_array() && std::ranges::contains(*found, Json(cluster));
 }
 
 std::optional<system_clock::time_point> TimeOf(const Json& claims, const char* name) {

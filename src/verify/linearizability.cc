@@ -177,7 +177,7 @@ std::vector<RegisterCall> Counterexample(std::vector<RegisterCall> calls) {
   std::erase_if(denied, [&](const RegisterCall& call) {
     return !wanted.contains(Written(call)) || is_there(call);
   });
-  calls.insert(calls.end(), denied.begin(), denied.end());
+  calls.append_range(denied);
   std::sort(calls.begin(), calls.end(), [](const RegisterCall& a, const RegisterCall& b) {
     return std::tie(a.start_ns, a.end_ns) < std::tie(b.start_ns, b.end_ns);
   });

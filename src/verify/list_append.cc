@@ -124,7 +124,7 @@ std::vector<std::string> CheckLists(std::vector<ListCall> calls) {
   std::vector<std::string> wrong;
   for (auto& [key, own] : by_key) {
     const std::vector<std::string> here = ListChecker(std::move(own)).Run();
-    wrong.insert(wrong.end(), here.begin(), here.end());
+    wrong.append_range(here);
   }
   return wrong;
 }

@@ -203,7 +203,7 @@ void RegisterSearch::AddUnknown(const Open& open, std::vector<std::uint32_t>* ca
   }
   if (needed.empty() && !any) return;
   const auto has = [](const std::vector<State>& states, State state) {
-    return std::find(states.begin(), states.end(), state) != states.end();
+    return std::ranges::contains(states, state);
   };
   // A compare-and-set may need another unknown write before it.
   for (std::size_t before = needed.size() + 1; before != needed.size();) {

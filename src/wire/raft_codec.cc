@@ -40,8 +40,8 @@ Status DecodeList(const google::protobuf::RepeatedPtrField<proto::Member>& in,
 /// A member may be in `voters` and `outgoing` at once, but then it is the same member.
 Status CheckOneMemberAnId(const raft::Members& members) {
   std::vector<raft::Member> all = members.voters;
-  all.insert(all.end(), members.outgoing.begin(), members.outgoing.end());
-  all.insert(all.end(), members.learners.begin(), members.learners.end());
+  all.append_range(members.outgoing);
+  all.append_range(members.learners);
   std::sort(all.begin(), all.end(),
             [](const raft::Member& a, const raft::Member& b) { return a.id < b.id; });
   for (std::size_t i = 1; i < all.size(); ++i) {

@@ -49,7 +49,7 @@ class AddressesTest : public testing::Test {
   std::vector<std::string> WithNewAddresses(std::vector<std::string> moved, std::size_t count) {
     while (moved.size() < count) {
       const std::string address = cluster_.NewAddress();
-      if (std::ranges::find(moved, address) == moved.end()) moved.push_back(address);
+      if (!std::ranges::contains(moved, address)) moved.push_back(address);
     }
     return moved;
   }

@@ -252,7 +252,7 @@ TEST_F(CutLinksOfManyShards, LargeMessagesPassAWayWithAWrongMtu) {
   };
   EXPECT_TRUE(Eventually(seconds(30), rests));
   EXPECT_TRUE(std::ranges::any_of(nodes_, [](const auto& node) {
-    return node->Output().find("check the MTU") != std::string::npos;
+    return node->Output().contains("check the MTU");
   }));
 }
 

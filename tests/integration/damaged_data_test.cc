@@ -118,7 +118,7 @@ TEST(DamagedData, UnderTheAppliedMarkStopNoNode) {
     // A table names its column family. With the store's own damaged, the node gives up all it has.
     std::ostringstream bytes;
     bytes << std::ifstream(table, std::ios::binary).rdbuf();
-    if (bytes.str().find("shard-0-") != std::string::npos) FlipByte(table, 10);
+    if (bytes.str().contains("shard-0-")) FlipByte(table, 10);
   }
   cluster.Start(3);
   ASSERT_TRUE(Eventually(seconds(60), [&] {

@@ -160,8 +160,8 @@ TEST_F(HttpPages, TellThePageWhatChangesAndTakeItsOrders) {
     const std::string has = revision();
     std::this_thread::sleep_for(seconds(1));
     const std::string glance = Get(1, "/status.json?after=" + has);
-    return glance.find("\"busy\":") != std::string::npos &&
-           glance.find("\"cluster\":") == std::string::npos;
+    return glance.contains("\"busy\":") &&
+           !glance.contains("\"cluster\":");
   })) << Get(1, "/status.json");
 
   EXPECT_NE(post("nonsense").find("this is no order"), std::string::npos);
@@ -237,7 +237,7 @@ TEST(Traces, GoToTheCollector) {
   ASSERT_TRUE(client.Get("a", {.trace = trace}).ok());
   const auto has = [&](const std::string& text) {
     const std::lock_guard lock(mutex);
-    return taken.find(text) != std::string::npos;
+    return taken.contains(text);
   };
   for (const char* text :
        {R"("traceId":"4bf92f3577b34da6a3ce929d0e0e4736")", R"("parentSpanId":"00f067aa0ba902b7")",
@@ -250,7 +250,7 @@ TEST(Traces, GoToTheCollector) {
   std::string logs;
   EXPECT_TRUE(Eventually(seconds(10), [&] {
     logs = cluster.Output(1) + cluster.Output(2) + cluster.Output(3);
-    return logs.find("a write took ") != std::string::npos;
+    return logs.contains("a write took ");
   })) << logs;
 }
 

@@ -95,7 +95,7 @@ void LocalCluster::Move(std::vector<std::string> addresses) {
 std::string LocalCluster::NewAddress() const {
   while (true) {
     const std::string address = "127.0.0.1:" + std::to_string(FreePort());
-    if (std::ranges::find(addresses_, address) == addresses_.end()) return address;
+    if (!std::ranges::contains(addresses_, address)) return address;
   }
 }
 

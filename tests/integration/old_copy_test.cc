@@ -101,7 +101,7 @@ class OldCopies : public testing::Test {
   bool SaysOldCopy() {
     Client client = cluster_.Connect(milliseconds(500));
     const auto status = client.NodeStatus(1);
-    return status.ok() && status->waiting_for.find("old copy") != std::string::npos;
+    return status.ok() && status->waiting_for.contains("old copy");
   }
 
   LocalCluster cluster_{3, 4};
@@ -233,7 +233,7 @@ TEST_F(OldCopies, TheCopyThatIsLeftIsExported) {
   ASSERT_TRUE(Eventually(seconds(60), [&] {
     restarted =
         ctl::Ctl({seeds, "--timeout=2s", "export", file.string(), "--consistency=any-replica"});
-    return restarted.err.find("read from node 3") != std::string::npos;
+    return restarted.err.contains("read from node 3");
   })) << restarted.err;
   EXPECT_NE(restarted.code, 0);
   EXPECT_THAT(restarted.err, HasSubstr("more entries in its log"));

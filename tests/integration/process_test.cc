@@ -110,7 +110,7 @@ TEST_F(HostTest, ANodeThatDoesNotRunYetEndsWhenItIsTold) {
                  "--data_dir=" + (scratch_.path() / "nine").string()},
                 NewOutput());
   ASSERT_TRUE(Eventually(seconds(10), [&] {
-    return joins.Output().find("joining") != std::string::npos;
+    return joins.Output().contains("joining");
   })) << joins.Output();
   joins.Signal(SIGTERM);
   EXPECT_EQ(joins.Wait(seconds(3)), 0) << joins.Output();
@@ -134,12 +134,12 @@ TEST_F(HostTest, ASecondSignalWaitsForNobody) {
   ASSERT_TRUE(Eventually(seconds(20), [&] { return cluster.CaughtUp(client); }));
   for (const int signal : {SIGHUP, SIGUSR1}) node->Signal(signal);
   ASSERT_TRUE(Eventually(seconds(5), [&] {
-    return node->Output().find("SIGUSR1 is passed over") != std::string::npos;
+    return node->Output().contains("SIGUSR1 is passed over");
   })) << node->Output();
   cluster.Pause(2);  // Connected, and silent: the stop waits for its answer.
   node->Signal(SIGTERM);
   ASSERT_TRUE(Eventually(seconds(10), [&] {
-    return node->Output().find("the stop waits for") != std::string::npos;
+    return node->Output().contains("the stop waits for");
   })) << node->Output();
   node->Signal(SIGTERM);
   EXPECT_EQ(node->Wait(seconds(2)), 1);

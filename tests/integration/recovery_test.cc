@@ -75,7 +75,7 @@ class Recovery : public testing::Test {
     for (const ShardSummaryView& shard : state->shards) {
       if (shard.primary == 0 || shard.healthy_voters.size() != 3) return false;
       for (const std::uint32_t node : without) {
-        if (std::ranges::find(shard.voters, node) != shard.voters.end()) return false;
+        if (std::ranges::contains(shard.voters, node)) return false;
       }
     }
     return true;

@@ -33,7 +33,7 @@ using testing::HasSubstr;
 bool HasEvent(Client* client, const std::string& words) {
   const auto happened = client->Events({.list = EventList::kCluster});
   return happened.ok() && std::ranges::any_of(*happened, [&words](const EventView& event) {
-           return event.what.find(words) != std::string::npos;
+           return event.what.contains(words);
          });
 }
 
@@ -287,10 +287,10 @@ TEST_F(TrustTest, ARevokedCertificateIsShutOut) {
     std::string said;
     for (std::uint32_t node = 1; node <= 3; ++node) {
       const std::string own = cluster_.Output(node);
-      if (own.find("count from now on") == std::string::npos) return false;
+      if (!own.contains("count from now on")) return false;
       said += own;
     }
-    return said.find("is not taken any more") != std::string::npos;
+    return said.contains("is not taken any more");
   }));
   EXPECT_EQ(ada.Get("key")->value, "value");
   EXPECT_EQ(Client::Connect(OptionsOf(bobs)).status().code(), Code::kUnauthenticated);
@@ -367,7 +367,7 @@ TEST_F(TrustTest, ATokenOpensOnlyItsOwnKeys) {
   })) << "the connection lives on, with another token";
   EXPECT_TRUE(Eventually(seconds(10), [&] {
     const std::string said = cluster_.Output(1) + cluster_.Output(2) + cluster_.Output(3);
-    return said.find("readonly/user-7, minted with the key 'issuer'") != std::string::npos;
+    return said.contains("readonly/user-7, minted with the key 'issuer'");
   }));
   Client auditor = Connect(Make(auth::Role::kOperator, "auditor"));
   EXPECT_TRUE(Eventually(
@@ -605,7 +605,7 @@ TEST_F(TrustTest, ANodeThatStartsAloneTakesNoOrderByOldGrants) {
   EXPECT_THAT(pause(), AllOf(HasSubstr(" 503 "), HasSubstr("has not heard the meta group")));
   EXPECT_THAT(AskPage(port, auth::Role::kOperator, "GET /debug/threads"), HasSubstr(" 200 "));
   for (const std::uint32_t other : {2U, 3U}) cluster_.Start(other, TlsOf(other));
-  EXPECT_TRUE(Eventually(seconds(20), [&] { return pause().find(" 200 ") != std::string::npos; }));
+  EXPECT_TRUE(Eventually(seconds(20), [&] { return pause().contains(" 200 "); }));
 }
 
 TEST_F(TrustTest, SighupHasTheFilesReadAtOnceAndNoDumpHoldsThem) {

@@ -209,7 +209,7 @@ std::vector<BenchCommand> Commands() {
         .flags = {file_to_read}},
        RunLedgerCheck},
   };
-  commands.insert(commands.end(), more.begin(), more.end());
+  commands.append_range(more);
   return commands;
 }
 

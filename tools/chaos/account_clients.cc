@@ -117,7 +117,7 @@ class Bank {
 
   [[nodiscard]] std::vector<std::string> violations() const {
     std::vector<std::string> all = violations_;
-    all.insert(all.end(), moves_.violations().begin(), moves_.violations().end());
+    all.append_range(moves_.violations());
     return all;
   }
 
@@ -158,7 +158,7 @@ class Accounts final : public Workload {
   Histories Take() override { return {}; }
   std::vector<std::string> violations() const override {
     std::vector<std::string> all = bank_.violations();
-    all.insert(all.end(), counter_.violations().begin(), counter_.violations().end());
+    all.append_range(counter_.violations());
     return all;
   }
   std::uint64_t other_operations() const override { return operations_; }

@@ -47,7 +47,7 @@ Status Certificates::Renew(std::uint32_t node, std::chrono::hours life) {
 
 Status Certificates::Run(const std::vector<std::string>& words) const {
   std::vector<std::string> command = {ringfortctl_.string(), "certs"};
-  command.insert(command.end(), words.begin(), words.end());
+  command.append_range(words);
   const std::string output = dir_.string() + ".txt";
   if (Process(command, output).Wait(kMadeWithin) == 0) return Status::Ok();
   return {Code::kInternal, "ringfortctl certs " + words.front() + ": " + LastLineOf(output)};

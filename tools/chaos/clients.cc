@@ -336,7 +336,7 @@ class Ledger final : public Workload {
   Histories Take() override { return {}; }
   std::vector<std::string> violations() const override {
     std::vector<std::string> all = writer_.violations();
-    all.insert(all.end(), audit_.violations.begin(), audit_.violations.end());
+    all.append_range(audit_.violations);
     return all;
   }
   std::uint64_t other_operations() const override {

@@ -50,7 +50,7 @@ const std::vector<Fault>& AllFaults() {
     std::vector<Fault> faults;
     for (const auto& some :
          {ProcessFaults(), NetworkFaults(), MachineFaultKinds(), CopyFaults(), OperatorActions()}) {
-      faults.insert(faults.end(), some.begin(), some.end());
+      faults.append_range(some);
     }
     return faults;
   }();

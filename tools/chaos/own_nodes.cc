@@ -158,8 +158,8 @@ void OwnNodes::Start(std::uint32_t id, const std::vector<std::string>& flags) {
     words.insert(words.end(), {"--join=" + seeds, "--listen=" + AddressOf(id),
                                "--zone=zone-" + std::to_string(id)});
   }
-  words.insert(words.end(), options_.flags.begin(), options_.flags.end());
-  words.insert(words.end(), flags.begin(), flags.end());
+  words.append_range(options_.flags);
+  words.append_range(flags);
   network_->OnListening(id, true);
   node.process = boost::asio::post(starter_, boost::asio::use_future([&] {
                                      return std::make_unique<Process>(words, LogFile(id).string());

@@ -1,7 +1,7 @@
 #include "tools/cli/json_text.h"
 
+#include <format>
 #include <algorithm>
-#include <cstdio>
 #include <string_view>
 
 #include "base/text.h"
@@ -16,9 +16,7 @@ std::string EscapedCharacter(std::string_view character) {
   for (const char byte : character.substr(1)) {
     code = code << 6 | (static_cast<unsigned char>(byte) & 0x3fU);
   }
-  char escaped[sizeof("\\u0000")];
-  std::snprintf(escaped, sizeof(escaped), "\\u%04x", code & 0xffffU);
-  return escaped;
+  return std::format("\\u{:04x}", code & 0xffffU);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 #include "tools/cli/numbers.h"
 
+#include <format>
 #include <array>
-#include <cstdio>
 
 namespace ringfort::cli {
 
@@ -12,9 +12,7 @@ std::string CountText(std::uint64_t count) {
 }
 
 std::string FixedText(double number, int digits) {
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), "%.*f", digits, number);
-  return text.data();
+  return std::format("{:.{}f}", number, digits);
 }
 
 std::string BytesText(std::uint64_t bytes) {
@@ -35,18 +33,9 @@ std::string DurationText(std::chrono::milliseconds duration) {
   if (ms < 1000) return FixedText(static_cast<double>(ms) / 1000, 2) + " s";
   if (ms < 60'000) return FixedText(static_cast<double>(ms) / 1000, 1) + " s";
   const auto seconds = ms / 1000;
-  std::array<char, 64> text{};
-  if (seconds < 3600) {
-    std::snprintf(text.data(), text.size(), "%dm%02ds", static_cast<int>(seconds / 60),
-                  static_cast<int>(seconds % 60));
-  } else if (seconds < 86'400) {
-    std::snprintf(text.data(), text.size(), "%dh%02dm", static_cast<int>(seconds / 3600),
-                  static_cast<int>(seconds / 60 % 60));
-  } else {
-    std::snprintf(text.data(), text.size(), "%dd%02dh", static_cast<int>(seconds / 86'400),
-                  static_cast<int>(seconds / 3600 % 24));
-  }
-  return text.data();
+  if (seconds < 3600) return std::format("{}m{:02}s", seconds / 60, seconds % 60);
+  if (seconds < 86'400) return std::format("{}h{:02}m", seconds / 3600, seconds / 60 % 60);
+  return std::format("{}d{:02}h", seconds / 86'400, seconds / 3600 % 24);
 }
 
 }  // namespace ringfort::cli

@@ -28,7 +28,7 @@ const Flag kDryRun = {.name = "dry-run",
                       .help = "say what would happen, and change nothing"};
 
 std::vector<Flag> With(std::vector<Flag> flags, const std::vector<Flag>& more) {
-  flags.insert(flags.end(), more.begin(), more.end());
+  flags.append_range(more);
   return flags;
 }
 

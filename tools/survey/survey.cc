@@ -154,7 +154,7 @@ std::vector<NodeReport> Ask(Client& client, const std::vector<NodeView>& nodes,
     } else {
       report.down_reason = answer.status().message();
       report.hangs = answer.status().code() == Code::kDeadlineExceeded ||
-                     report.down_reason.find(kListens) != std::string::npos;
+                     report.down_reason.contains(kListens);
       report.denies = answer.status().code() == Code::kPermissionDenied;
     }
   }

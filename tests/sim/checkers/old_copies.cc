@@ -21,7 +21,7 @@ void OldCopies::OnStarted(const env::PeerIdentity& process) {
 void OldCopies::OnLinked(const env::PeerIdentity& process, NodeId by) {
   const auto found = copies_.find(process.node);
   if (found == copies_.end() || !found->second.known_by.contains(by)) return;
-  if (std::ranges::find(found->second.processes, process) == found->second.processes.end()) return;
+  if (!std::ranges::contains(found->second.processes, process)) return;
   complain_("old copies", Text(by) + " links with an old copy of the directory of " +
                               Text(process.node) + ", and had stored a later start of it");
 }

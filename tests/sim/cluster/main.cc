@@ -92,7 +92,7 @@ std::vector<std::uint32_t> Numbers(const char* flag, const std::string& value, s
 
 void CheckFault(const std::string& name) {
   const std::vector<std::string> names = ringfort::sim::Faults::Names();
-  if (name.empty() || std::ranges::find(names, name) != names.end()) return;
+  if (name.empty() || std::ranges::contains(names, name)) return;
   std::string list;
   for (const std::string& one : names) list += (list.empty() ? "" : ", ") + one;
   std::fprintf(stderr, "error: --only=%s: not one of %s\n", name.c_str(), list.c_str());

@@ -187,7 +187,7 @@ void Recoveries::BringBack() {
       const storage::Generation generation = copies.at(shard);
       const std::vector<storage::ShardStore::Name> names = node->shards().List();
       const bool kept =
-          std::ranges::find(names, storage::ShardStore::Name{shard, generation}) != names.end() &&
+          std::ranges::contains(names, storage::ShardStore::Name{shard, generation}) &&
           node->log().WrittenGeneration(shard) == generation;
       if (!kept) {
         complain_("recovery", Text(node->id()) + " did not keep its void copy of shard " +

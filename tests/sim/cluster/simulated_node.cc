@@ -90,7 +90,7 @@ SimulatedNode::SimulatedNode(Events* events, Network* network, node::NodeOptions
 
 void SimulatedNode::DrawIdentity() {
   incarnation_ = Incarnation{random_.Next(), random_.Next()};
-  joins_ = std::ranges::find(config_.nodes, id_, &ring::NodeInfo::id) == config_.nodes.end();
+  joins_ = !std::ranges::contains(config_.nodes, id_, &ring::NodeInfo::id);
   identity_.stored = NewIdentity(id_, config_.cluster_name, incarnation_).SerializeAsString();
 }
 
@@ -198,10 +198,10 @@ node::NodeServices SimulatedNode::Services() {
   services.on_removed = [this] { Leave(); };
   services.log_line = [this](const std::string& line) {
     events_->trace.Say(events_->now(), id_.value(), [&] { return line; });
-    if (line.find("quarantined") != std::string::npos || IsUnexplained(line)) {
+    if (line.contains("quarantined") || IsUnexplained(line)) {
       complain_("nodes that run", Text(id_) + ": " + line);
     }
-    if (line.find("cannot be true") != std::string::npos)
+    if (line.contains("cannot be true"))
       complain_(kHonesty, Text(id_) + ": " + line);
   };
   services.draw_secret = [this] { return secrets_.Next(); };
@@ -256,7 +256,7 @@ void SimulatedNode::OnTooOld() {
 bool SimulatedNode::IsUnexplained(const std::string& line) const {
   std::uint32_t shard = 0;
   if (std::sscanf(line.c_str(), "shard %u: damaged, it votes", &shard) != 1) return false;
-  if (line.find("damaged, it votes") == std::string::npos) return false;
+  if (!line.contains("damaged, it votes")) return false;
   return std::ranges::none_of(
       damaged_, [shard](const auto& one) { return one.first.shard == ShardId(shard); });
 }
@@ -374,7 +374,7 @@ void SimulatedNode::DamageDataKnown(ShardId shard, bool lost) {
 
 bool SimulatedNode::Counts(storage::ShardStore::Name name) const {
   const std::vector<storage::ShardStore::Name> names = shards_.List();
-  return std::ranges::find(names, name) != names.end() &&
+  return std::ranges::contains(names, name) &&
          log_.WrittenGeneration(name.shard) == name.generation;
 }
 

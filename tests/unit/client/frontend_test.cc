@@ -282,7 +282,7 @@ TEST_F(FrontendTest, ManyPutsOfAShardAreOneWrite) {
 TEST_F(FrontendTest, AForbiddenKeyAmongManyFailsAlone) {
   cluster_.answer = [](std::uint32_t,
                        const proto::Request& request) -> std::optional<proto::Response> {
-    if (request.SerializeAsString().find("forbidden") == std::string::npos) return std::nullopt;
+    if (!request.SerializeAsString().contains("forbidden")) return std::nullopt;
     return FakeCluster::Error(Code::kPermissionDenied, "not that key", Effect::kNotApplied);
   };
   std::vector<Key> keys;

@@ -505,7 +505,7 @@ TEST_F(DataCommands, EveryCommandHasHelp) {
   for (const CtlCommand& command : ctl::Commands()) {
     const Outcome outcome =
         Ctl({"help", command.words.name.substr(0, command.words.name.find(' ')),
-             command.words.name.find(' ') == std::string::npos
+             !command.words.name.contains(' ')
                  ? "more"
                  : command.words.name.substr(command.words.name.find(' ') + 1)});
     EXPECT_EQ(outcome.code, 0);

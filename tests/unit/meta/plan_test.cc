@@ -305,7 +305,7 @@ class ReplacementTest : public PlanTest {
     std::pair<std::size_t, std::size_t> given;
     for (std::uint32_t i = 0; i < 16; ++i) {
       const auto has = [](const std::vector<NodeId>& nodes, NodeId node) {
-        return std::ranges::find(nodes, node) != nodes.end();
+        return std::ranges::contains(nodes, node);
       };
       if (!has(cluster_.state.map.PlaceOf(ShardId(i)), from)) continue;
       ++given.second;

@@ -320,7 +320,7 @@ TEST_F(ReconcilerTest, AMoveToADeadNodeSaysWhyItDoesNotGoOn) {
   ASSERT_FALSE(cluster.last.moves.empty());
   bool said = false;
   for (const auto& [shard, progress] : cluster.last.moves) {
-    said = said || progress.stuck.find("node 4 does not answer") != std::string::npos;
+    said = said || progress.stuck.contains("node 4 does not answer");
   }
   EXPECT_TRUE(said);
   ExpectNothingWrong(cluster);
@@ -331,8 +331,7 @@ TEST_F(ReconcilerTest, AStrayMemberMovesBack) {
   PretendCluster cluster(4, 4, 3, 1);
   auto& shard = cluster.shards[0];
   NodeId other(1);
-  while (std::ranges::find(shard.members.voters, other, &raft::Member::node) !=
-         shard.members.voters.end()) {
+  while (std::ranges::contains(shard.members.voters, other, &raft::Member::node)) {
     ++other;
   }
   shard.members.learners.push_back(

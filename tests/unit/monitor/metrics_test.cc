@@ -121,7 +121,7 @@ std::string Text(bool by_shard) {
 }
 
 bool HasLine(const std::string& text, const std::string& line) {
-  return text.find("\n" + line + "\n") != std::string::npos;
+  return text.contains("\n" + line + "\n");
 }
 
 TEST(Metrics, ThePageListsThemAll) {
@@ -163,7 +163,7 @@ TEST(Metrics, AreWhatTheDashboardOfGrafanaNames) {
   std::set<std::string> names;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
-    if (line.find("\"expr\"") == std::string::npos) continue;
+    if (!line.contains("\"expr\"")) continue;
     for (std::sregex_iterator found(line.begin(), line.end(), name);
          found != std::sregex_iterator(); ++found) {
       names.insert(found->str());

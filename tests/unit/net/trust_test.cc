@@ -595,7 +595,7 @@ TEST_F(TrustTest, WithoutTlsASecretTellsNodesFromStrangers) {
       wire::AppendFrame(&proof, FrameType::kProof, 0, secret->Prove(kDialer, said));
     }
     socket.Write(proof);
-    EXPECT_EQ(socket.ReadPayload().find("another secret") != std::string::npos, is_replayed);
+    EXPECT_EQ(socket.ReadPayload().contains("another secret"), is_replayed);
   }
 }
 

@@ -171,7 +171,7 @@ class LoneReplica final : public Host {
     return found == rooms.end() ? storage::DiskRoom::kEnough : found->second;
   }
   [[nodiscard]] bool IsPlacedOn(ShardId, NodeId node) const override {
-    return placed.empty() || std::ranges::find(placed, node) != placed.end();
+    return placed.empty() || std::ranges::contains(placed, node);
   }
   [[nodiscard]] bool IsPlacedHere(ShardId shard) const override {
     return IsPlacedOn(shard, own_node_);

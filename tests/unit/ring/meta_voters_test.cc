@@ -57,7 +57,7 @@ bool Spread(const std::vector<NodeInfo>& nodes, const std::vector<NodeId>& voter
   std::map<std::string, std::size_t> left;
   std::map<std::string, std::size_t> chosen;
   for (const NodeInfo& node : nodes) {
-    const bool votes = std::ranges::find(voters, node.id) != voters.end();
+    const bool votes = std::ranges::contains(voters, node.id);
     chosen[node.zone] += votes ? 1 : 0;
     left[node.zone] += votes ? 0 : 1;
   }
@@ -71,7 +71,7 @@ bool Spread(const std::vector<NodeInfo>& nodes, const std::vector<NodeId>& voter
 
 std::size_t Kept(const std::vector<NodeId>& current, const std::vector<NodeId>& voters) {
   return static_cast<std::size_t>(std::ranges::count_if(
-      current, [&](NodeId id) { return std::ranges::find(voters, id) != voters.end(); }));
+      current, [&](NodeId id) { return std::ranges::contains(voters, id); }));
 }
 
 // The dumb twin: of all sets of that size, those that are spread; the most of `current` in one.

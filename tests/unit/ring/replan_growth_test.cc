@@ -43,9 +43,9 @@ Movement Compare(const Placement& before, const Placement& after) {
     for (const NodeId node : old) --gain[node.value()];
     for (const NodeId node : after[shard]) {
       ++gain[node.value()];
-      movement.moved += std::ranges::find(old, node) == old.end() ? 1 : 0;
+      movement.moved += !std::ranges::contains(old, node) ? 1 : 0;
     }
-    const bool stays = std::ranges::find(after[shard], old.front()) != after[shard].end();
+    const bool stays = std::ranges::contains(after[shard], old.front());
     movement.transfers += stays && after[shard].front() != old.front() ? 1 : 0;
   }
   for (const std::int64_t of_node : gain)

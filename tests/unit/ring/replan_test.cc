@@ -23,7 +23,7 @@ NodeInfo Node(std::uint32_t id, const std::string& zone, std::uint32_t weight = 
 }
 
 bool Has(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::ranges::find(nodes, node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 // Replicas that `after` has and `before` has not.

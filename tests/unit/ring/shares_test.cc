@@ -69,7 +69,7 @@ TEST(SharesOfAStandingCluster, AreRoundedSoThatTheLeastMoves) {
     const std::vector<std::uint32_t> shares = ComputeShares(nodes, shards, replicas, held).replicas;
     ASSERT_EQ(std::reduce(shares.begin(), shares.end()), total);
     for (std::size_t i = 0; i < count; ++i) {
-      const bool whole = std::ranges::find(fractional, i) == fractional.end();
+      const bool whole = !std::ranges::contains(fractional, i);
       ASSERT_TRUE(shares[i] == floors[i] || (!whole && shares[i] == floors[i] + 1)) << i;
     }
     ASSERT_EQ(Gained(shares, held), least);

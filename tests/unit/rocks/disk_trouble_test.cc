@@ -68,7 +68,7 @@ class TroubledDisk final : public rocksdb::FileSystemWrapper {
       return rocksdb::IOStatus::NoSpace("no inode is free");
     }
     rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, context);
-    if (status.ok() && path.find("/MANIFEST-") != std::string::npos) {
+    if (status.ok() && path.contains("/MANIFEST-")) {
       *file = std::make_unique<Manifest>(std::move(*file), this);
     }
     return status;

@@ -26,7 +26,7 @@ class RemovalWatch final : public rocksdb::FileSystemWrapper {
   [[nodiscard]] const char* Name() const override { return "RemovalWatch"; }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* context) override {
-    if (path.find(".sst") != std::string::npos) bytes = std::filesystem::file_size(path);
+    if (path.contains(".sst")) bytes = std::filesystem::file_size(path);
     return target()->DeleteFile(path, options, context);
   }
 

@@ -133,11 +133,9 @@ boost::asio::awaitable<void> UseEverything(Client& client) {
   EXPECT_TRUE(put.ok());
   const Result<Found> found = co_await AsyncGet(client, {"k", "s"}, {}, use_awaitable);
   EXPECT_TRUE(found.ok() && found.value().value == "v");
-  const std::vector<Key> keys(1, Key("k", "s"));  // Named, as ringfort/asio.h advises.
-  const auto many = co_await AsyncMultiGet(client, keys, {}, use_awaitable);
+  const auto many = co_await AsyncMultiGet(client, {Key("k", "s")}, {}, use_awaitable);
   EXPECT_TRUE(many.size() == 1 && many[0].ok());
-  const ScanRange range;
-  const Result<ScanPage> page = co_await AsyncScan(client, "k", range, {}, use_awaitable);
+  const Result<ScanPage> page = co_await AsyncScan(client, "k", {.prefix = "s"}, {}, use_awaitable);
   EXPECT_TRUE(page.ok() && page.value().entries.size() == 1);
   const Result<ScanAllPage> all = co_await AsyncScanAll(client, "", {}, use_awaitable);
   EXPECT_TRUE(all.ok());

@@ -230,7 +230,7 @@ TEST_F(ClientTest, AChildOfForkIsToldToConnectAnew) {
     ::alarm(20);
     const auto refused = [](const Status& status) {
       return status.code() == Code::kInvalidArgument &&
-             status.message().find("forked") != std::string::npos;
+             status.message().contains("forked");
     };
     bool right = refused(client_->Get("k").status()) && refused(client_->Map().status()) &&
                  refused(client_->MultiGet({"k", "l"}).at(1).status()) &&

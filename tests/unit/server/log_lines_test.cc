@@ -124,7 +124,7 @@ TEST_F(LogLinesTest, WhatNobodyReadsIsDroppedAndCountedAndSaid) {
   Await([&] {
     read += Read();
     return std::ranges::count(read, 'x') / 1000 + log.dropped() >= 4000 &&
-           read.find("nobody read") != std::string::npos;
+           read.contains("nobody read");
   });
   EXPECT_THAT(read, HasSubstr("log lines were dropped: nobody read the log"));
   LOG(INFO) << "and again";

@@ -41,7 +41,7 @@ int FinishChange(const cli::CommandLine& line, Client& client, Terminal& termina
   const bool as_json = line.Text("format") == "json";
   if (!as_json && dry_run) {
     std::vector<std::uint32_t> emptied = map.ok() ? DrainingIn(*map) : NodeIds();
-    emptied.insert(emptied.end(), change.emptied.begin(), change.emptied.end());
+    emptied.append_range(change.emptied);
     PrintPlan(*plan, shard_count, emptied, terminal.out);
   }
   if (!as_json && !dry_run) {

@@ -84,7 +84,7 @@ Result<Details> DetailsOf(const Json& object) {
 /// A field that is passed over could be a condition that its writer relies on.
 Status CheckNames(const Json& object, const ChangeKind& kind) {
   const auto is_among = [](const auto& names, std::string_view name) {
-    return !name.empty() && std::ranges::find(names, name) != names.end();
+    return !name.empty() && std::ranges::contains(names, name);
   };
   for (const auto& [name, value] : object.items()) {
     const std::string plain = name.ends_with("_base64") ? name.substr(0, name.size() - 7) : name;

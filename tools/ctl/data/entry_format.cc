@@ -124,7 +124,7 @@ Result<Entry> ParseJsonLine(std::string_view line) {
   constexpr std::array<std::string_view, 7> kNames = {
       "key", "sort_key", "value", "key_base64", "sort_key_base64", "value_base64", "ttl_ms"};
   for (const auto& [name, unused] : object->items()) {
-    if (std::find(kNames.begin(), kNames.end(), name) == kNames.end()) {
+    if (!std::ranges::contains(kNames, name)) {
       return Wrong(
           "has a field that is not key, sort_key, value, one of these with _base64, or ttl_ms"
           " (take it out)");

@@ -1,8 +1,7 @@
 #include "tools/ctl/output/cluster_text.h"
 
+#include <format>
 #include <algorithm>
-#include <array>
-#include <ctime>
 #include <iterator>
 
 #include "tools/cli/numbers.h"
@@ -100,12 +99,7 @@ std::string Plural(std::uint64_t count, const std::string& what) {
 }
 
 std::string TimeText(std::chrono::system_clock::time_point at) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(at);
-  std::tm parts{};
-  std::array<char, 32> text{};
-  ::gmtime_r(&seconds, &parts);
-  std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%SZ", &parts);
-  return text.data();
+  return std::format("{:%F %TZ}", std::chrono::floor<std::chrono::seconds>(at));
 }
 
 NodeIds Without(const NodeIds& a, const NodeIds& b) {
@@ -116,7 +110,7 @@ NodeIds Without(const NodeIds& a, const NodeIds& b) {
 }
 
 bool Contains(const NodeIds& nodes, std::uint32_t node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 NodeIds DrainingIn(const ClusterView& map) {

@@ -1,8 +1,8 @@
 #include "tools/ctl/trust/certs.h"
 
+#include <format>
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <filesystem>
 #include <sstream>
 #include <string>
@@ -53,12 +53,7 @@ Flag RoleFlag() {
 
 std::string TimeText(system_clock::time_point at) {
   if (at == system_clock::time_point::max()) return "never";
-  const std::time_t time = system_clock::to_time_t(at);
-  std::tm parts{};
-  ::gmtime_r(&time, &parts);
-  char text[32];
-  std::strftime(text, sizeof(text), "%Y-%m-%d %H:%M UTC", &parts);
-  return text;
+  return std::format("{:%F %R} UTC", at);
 }
 
 /// So that nodes know the issuers of tokens, whenever they were made. `only`: the one of that name.
