@@ -1,8 +1,8 @@
 // Bytes: shared immutable payloads, and numbers laid out in a fixed byte order.
 #pragma once
 
-#include <concepts>
 #include <bit>
+#include <concepts>
 #include <cstdint>
 #include <cstring>
 #include <memory>

@@ -19,7 +19,7 @@ void OpenStandardDescriptors() {
 bool MayTryAgain(int descriptor, Direction direction) {
   if (errno == EINTR) return true;
   if (errno != EAGAIN && errno != EWOULDBLOCK) return false;
-  struct pollfd wait {};
+  struct pollfd wait{};
   wait.fd = descriptor;
   wait.events = direction == Direction::kRead ? POLLIN : POLLOUT;
   return ::poll(&wait, 1, -1) > 0 || errno == EINTR;

@@ -25,7 +25,7 @@ class Hook {
   }
 
  private:
-  template <typename T, Hook T::*kHook>
+  template <typename T, Hook T::* kHook>
   friend class IntrusiveList;
 
   Hook* previous_ = nullptr;
@@ -34,7 +34,7 @@ class Hook {
 };
 
 /// Elements of type T, linked by their member `kHook`. Owns none of them.
-template <typename T, Hook T::*kHook>
+template <typename T, Hook T::* kHook>
 class IntrusiveList {
  public:
   IntrusiveList() { end_.next_ = end_.previous_ = &end_; }

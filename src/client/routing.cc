@@ -48,8 +48,7 @@ void Routing::Replace(ring::ClusterMap map) {
         shard.replicas.push_back(node);
       }
     }
-    const bool known =
-        std::ranges::contains(map_nodes_, shard.primary);
+    const bool known = std::ranges::contains(map_nodes_, shard.primary);
     if (!known) shard.primary = nullptr;
   }
 }

@@ -132,7 +132,8 @@ bool MetaPrimary::AllAreHeard() const {
 }
 
 bool MetaPrimary::SomebodyJoins() const {
-  return std::ranges::contains(state_->map.nodes, ring::NodeState::kJoining, &ring::NodeInfo::state);
+  return std::ranges::contains(state_->map.nodes, ring::NodeState::kJoining,
+                               &ring::NodeInfo::state);
 }
 
 void MetaPrimary::OnReport(const env::PeerIdentity& from, const proto::NodeReport& report) {

@@ -13,7 +13,7 @@ namespace ringfort::monitor {
 
 ProcessFigures ReadProcess() {
   ProcessFigures figures;
-  struct rusage usage {};
+  struct rusage usage{};
   if (::getrusage(RUSAGE_SELF, &usage) == 0) {
     for (const timeval& part : {usage.ru_utime, usage.ru_stime}) {
       figures.cpu_seconds +=
@@ -31,7 +31,7 @@ ProcessFigures ReadProcess() {
   };
   figures.open_descriptors = entries("/proc/self/fd");
   figures.threads = entries("/proc/self/task");
-  struct rlimit limit {};
+  struct rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) figures.descriptors_max = limit.rlim_cur;
   return figures;
 }

@@ -21,8 +21,7 @@ Status Wrong(std::string what) {
 std::string Shown(std::string_view name) {
   constexpr std::size_t kShownMax = 64;
   std::string shown(name.substr(0, kShownMax));
-  std::replace_if(
-      shown.begin(), shown.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  std::replace_if(shown.begin(), shown.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
   return "'" + shown + "'";
 }
 

@@ -234,9 +234,8 @@ void PeerLinks::Identify(const std::string& text,
     finish(response.ok() ? Status(Code::kUnavailable, "it does not say who it is")
                          : response.status());
   });
-  loop_->RunAt(loop_->Now() + kIdentifyMax, [finish] {
-    finish({Code::kUnavailable, "it does not answer in time"});
-  });
+  loop_->RunAt(loop_->Now() + kIdentifyMax,
+               [finish] { finish({Code::kUnavailable, "it does not answer in time"}); });
 }
 
 // Where the map has the node, is the node, whoever else claims to be it.
@@ -285,8 +284,7 @@ bool PeerLinks::IsLinkedToAnother(const env::PeerIdentity& peer) {
 }
 
 void PeerLinks::TakeUnknownPeer(NodeId node) {
-  if (peers_.contains(node) || std::ranges::contains(unknown_peers_, node))
-    return;
+  if (peers_.contains(node) || std::ranges::contains(unknown_peers_, node)) return;
   unknown_peers_.push_back(node);
   if (unknown_peers_.size() <= kUnknownPeersMax) return;
   const NodeId oldest = unknown_peers_.front();

@@ -61,8 +61,7 @@ bool GracefulShutdown::AllKnowWhoIsLeft() {
   const MonotonicTime now = services_.control->Now();
   std::vector<NodeId> stayers = Stayers();
   const bool lost = std::ranges::any_of(stayers_, [&](NodeId node) {
-    return !std::ranges::contains(stayers, node) &&
-           !services_.liveness->IsShuttingDown(node);
+    return !std::ranges::contains(stayers, node) && !services_.liveness->IsShuttingDown(node);
   });
   if (lost) lost_at_ = now;
   stayers_ = std::move(stayers);

@@ -20,16 +20,17 @@ void IdentityKeeper::Save(std::function<void()> then) {
 
 void IdentityKeeper::SaveNow() {
   saving_ = true;
-  pool_->Post([this, told = std::exchange(unsaved_, {}), bytes = identity_.SerializeAsString()] mutable {
-    const Status status = store_->Save(bytes);
-    control_->Post([this, told = std::move(told), status] mutable {
-      saving_ = false;
-      if (status.code() == Code::kDiskFull) return SaveLater(std::move(told));
-      if (!status.ok()) return on_fatal_(status);
-      if (!unsaved_.empty()) SaveNow();
-      for (const std::function<void()>& then : told) then();
-    });
-  });
+  pool_->Post(
+      [this, told = std::exchange(unsaved_, {}), bytes = identity_.SerializeAsString()] mutable {
+        const Status status = store_->Save(bytes);
+        control_->Post([this, told = std::move(told), status] mutable {
+          saving_ = false;
+          if (status.code() == Code::kDiskFull) return SaveLater(std::move(told));
+          if (!status.ok()) return on_fatal_(status);
+          if (!unsaved_.empty()) SaveNow();
+          for (const std::function<void()>& then : told) then();
+        });
+      });
 }
 
 /// Nothing was changed, and there may be room again soon: whoever waits for it waits on.

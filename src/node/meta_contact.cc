@@ -59,22 +59,23 @@ void MetaContact::Submit(proto::Request request, meta::MetaPrimary::OnReply then
   const ShardId shard = node_.replicas->loops().meta_shard();
   request.set_shard(shard.value());
   ShardLoop& loop = node_.replicas->loops().Of(shard);
-  loop.loop()->Post([this, &loop, shard, request = std::move(request), then = std::move(then)] mutable {
-    replica::Reply reply = [this, then](proto::Response response) {
-      control()->Post([then, response = std::move(response)] { then(response); });
-    };
-    replica::Replica* replica = loop.Find(shard);
-    if (replica == nullptr) {
-      return reply(
-          wire::ErrorResponse(Status(Code::kNotPrimary, "this node is not in the meta group")));
-    }
-    const auto left = std::chrono::milliseconds(request.timeout_ms());
-    // Also on full disks: to take a node in, or to drain one, is how operators make room.
-    replica->Submit({.body = std::move(request),
-                     .reply = std::move(reply),
-                     .deadline = loop.Now() + left,
-                     .makes_room = true});
-  });
+  loop.loop()->Post(
+      [this, &loop, shard, request = std::move(request), then = std::move(then)] mutable {
+        replica::Reply reply = [this, then](proto::Response response) {
+          control()->Post([then, response = std::move(response)] { then(response); });
+        };
+        replica::Replica* replica = loop.Find(shard);
+        if (replica == nullptr) {
+          return reply(
+              wire::ErrorResponse(Status(Code::kNotPrimary, "this node is not in the meta group")));
+        }
+        const auto left = std::chrono::milliseconds(request.timeout_ms());
+        // Also on full disks: to take a node in, or to drain one, is how operators make room.
+        replica->Submit({.body = std::move(request),
+                         .reply = std::move(reply),
+                         .deadline = loop.Now() + left,
+                         .makes_room = true});
+      });
 }
 
 void MetaContact::SendOrHear(NodeId to, const proto::PeerMessage& message) {

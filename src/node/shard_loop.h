@@ -373,7 +373,7 @@ class ShardLoop final : public replica::Host {
   /// Returns when the next peer becomes overdue, if nothing is heard of it.
   MonotonicTime LookAtPeers(MonotonicTime now);
   /// Whether the node's heartbeats, or its acknowledgements, come.
-  [[nodiscard]] bool Hears(NodeId node, MonotonicTime Peer::*heard_at, MonotonicTime now) const;
+  [[nodiscard]] bool Hears(NodeId node, MonotonicTime Peer::* heard_at, MonotonicTime now) const;
   /// Whether the newest heartbeats of its primary's node name the follower's shard in its term.
   [[nodiscard]] bool IsListed(const replica::Replica& follower) const;
   /// Whether the replica needs no tick.

@@ -46,7 +46,7 @@ bool ShardLoop::IsListed(const replica::Replica& follower) const {
                             std::pair(follower.shard(), follower.raft().term()));
 }
 
-bool ShardLoop::Hears(NodeId node, MonotonicTime Peer::*heard_at, MonotonicTime now) const {
+bool ShardLoop::Hears(NodeId node, MonotonicTime Peer::* heard_at, MonotonicTime now) const {
   const auto peer = peers_.find(node);
   return peer != peers_.end() && peer->second.*heard_at != kNever &&
          !IsOverdue(peer->second.*heard_at, now);

@@ -82,7 +82,7 @@ void WriteQueue::OnCommitted(LogIndex index, MonotonicTime now) {
   NoteStep(&WriteTimes::committed, &committed_, index, now);
 }
 
-void WriteQueue::NoteStep(MonotonicTime WriteTimes::*step, std::size_t* noted, LogIndex index,
+void WriteQueue::NoteStep(MonotonicTime WriteTimes::* step, std::size_t* noted, LogIndex index,
                           MonotonicTime now) {
   for (PendingWrite& write : std::span(proposed_).subspan(*noted)) {
     if (write.index > index) return;

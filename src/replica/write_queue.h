@@ -102,7 +102,7 @@ class WriteQueue {
   /// Lets held writes wait for a turn, as far as the window has room.
   void Release();
   /// The proposed writes up to `index` have made that step; the first `*noted` had before.
-  void NoteStep(MonotonicTime WriteTimes::*step, std::size_t* noted, LogIndex index,
+  void NoteStep(MonotonicTime WriteTimes::* step, std::size_t* noted, LogIndex index,
                 MonotonicTime now);
   void GiveUp(PendingWrite* write, proto::Response why, MonotonicTime now);
   /// It is about to be answered, or will not be in time.

@@ -19,9 +19,8 @@ bool IsLetterOrDigit(char c) {
 }
 
 bool Holds(std::string_view host, std::string_view others) {
-  return std::ranges::all_of(host, [others](char c) {
-    return IsLetterOrDigit(c) || others.contains(c);
-  });
+  return std::ranges::all_of(host,
+                             [others](char c) { return IsLetterOrDigit(c) || others.contains(c); });
 }
 
 }  // namespace

@@ -94,8 +94,7 @@ class FirstMistake final : public google::protobuf::io::ErrorCollector {
   static std::string Lowered(std::string message) {
     if (!message.empty() && message.back() == '.') message.pop_back();
     if (!message.empty() && message[0] >= 'A' && message[0] <= 'Z') message[0] += 'a' - 'A';
-    std::ranges::replace_if(
-        message, [](char c) { return c >= 0 && c < ' '; }, ' ');
+    std::ranges::replace_if(message, [](char c) { return c >= 0 && c < ' '; }, ' ');
     return message;
   }
 

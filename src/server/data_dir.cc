@@ -38,7 +38,7 @@ constexpr mode_t kMode = 0700;
 
 /// kInvalidArgument where others can write the directory: what is in it may be anybody's.
 Status CheckOthersCannotWrite(const std::string& dir) {
-  struct stat facts {};
+  struct stat facts{};
   // Of one that is not there, whoever opens it says why.
   if (::stat(dir.c_str(), &facts) != 0 || (facts.st_mode & (S_IWGRP | S_IWOTH)) == 0) {
     return Status::Ok();
@@ -57,7 +57,7 @@ Status CheckOthersCannotWrite(const std::string& dir) {
 
 /// Takes the directory, if it is there, away from others than its user.
 Status KeepPrivate(const std::string& dir) {
-  struct stat facts {};
+  struct stat facts{};
   if (::stat(dir.c_str(), &facts) != 0) return Status::Ok();  // Whoever opens it says why.
   if ((facts.st_mode & (S_IRWXG | S_IRWXO)) == 0) return Status::Ok();
   if (::chmod(dir.c_str(), facts.st_mode & kMode) == 0) return Status::Ok();

@@ -71,7 +71,7 @@ void OnStackSignal(int /*signal*/) {
 /// Where the thread is, a line a frame.
 std::string StackOf(pid_t thread) {
   Capture& capture = TheCapture();
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = OnStackSignal;
   action.sa_flags = SA_RESTART;
   ::sigaction(kStackSignal, &action, nullptr);

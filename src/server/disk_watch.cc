@@ -31,7 +31,7 @@ void DiskWatch::Start() {
 
 void DiskWatch::Look() {
   for (Disk& disk : disks_) {
-    struct statvfs found {};
+    struct statvfs found{};
     // A disk that cannot be asked has other troubles, which its reads and writes will show.
     if (::statvfs(disk.dir.c_str(), &found) != 0) continue;
     disk.space = {found.f_blocks * found.f_frsize, found.f_bavail * found.f_frsize};

@@ -12,8 +12,7 @@ namespace {
 /// Whether a browser that was sent here by a name could have been led there: whoever owns a name
 /// can have it lead to this machine, and his pages then count as this server's (DNS rebinding).
 bool IsNamedByAddress(const std::string& host) {
-  const Result<net::Address> address =
-      net::ParseAddress(!host.contains(':') ? host + ":80" : host);
+  const Result<net::Address> address = net::ParseAddress(!host.contains(':') ? host + ":80" : host);
   if (!address.ok()) return host.empty();
   net::ErrorCode no_address;
   net::asio::ip::make_address(address->host, no_address);

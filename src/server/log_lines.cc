@@ -3,11 +3,11 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <format>
 #include <array>
 #include <cerrno>
 #include <chrono>
 #include <condition_variable>
+#include <format>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -30,7 +30,8 @@ std::string JsonLine(std::uint32_t node, google::LogSeverity severity,
                      const std::string& message) {
   constexpr std::array kLevels{"info", "warning", "error", "fatal"};
   const nlohmann::ordered_json line = {
-      {"time", std::format("{:%FT%TZ}", std::chrono::sys_time<std::chrono::microseconds>(since_1970))},
+      {"time",
+       std::format("{:%FT%TZ}", std::chrono::sys_time<std::chrono::microseconds>(since_1970))},
       {"level", kLevels.at(static_cast<std::size_t>(severity))},
       {"node", node},
       {"message", message},

@@ -1,7 +1,7 @@
 #include "server/request_steps.h"
 
-#include <format>
 #include <chrono>
+#include <format>
 #include <string>
 
 namespace ringfort::server {

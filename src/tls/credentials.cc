@@ -287,7 +287,7 @@ std::shared_ptr<const Credentials> Keyring::current() const {
 std::string Keyring::Fingerprint() const {
   std::string fingerprint;
   const auto add = [&fingerprint](const std::string& path) {
-    struct stat found {};
+    struct stat found{};
     if (::stat(path.c_str(), &found) != 0) return;
     fingerprint += path + " " + std::to_string(found.st_ino) + " " + std::to_string(found.st_size) +
                    " " + std::to_string(found.st_mtim.tv_sec) + "." +

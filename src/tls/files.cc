@@ -44,7 +44,7 @@ Status CheckPrivate(const std::string& path, const struct stat& found) {
 
 Result<std::string> Read(const std::string& path, bool secret) {
   const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  struct stat found {};
+  struct stat found{};
   if (file.number() < 0 || ::fstat(file.number(), &found) != 0) return Failed("read", path);
   if (secret) {
     if (Status kept = CheckPrivate(path, found); !kept.ok()) return kept;

@@ -65,7 +65,7 @@ std::uint64_t Disk::BootId() {
 }
 
 std::uint64_t Disk::FreeBytes(int fd) {
-  struct statvfs found {};
+  struct statvfs found{};
   // A disk that does not say: its writes will.
   if (::fstatvfs(fd, &found) != 0) return std::numeric_limits<std::uint64_t>::max() / 2;
   return std::uint64_t{found.f_bavail} * found.f_frsize;
@@ -182,7 +182,7 @@ void File::DropCache() {
 }
 
 Result<std::uint64_t> File::size_bytes() const {
-  struct stat found {};
+  struct stat found{};
   if (::fstat(fd_, &found) != 0) return IoError("look at", path_, errno);
   return static_cast<std::uint64_t>(found.st_size);
 }

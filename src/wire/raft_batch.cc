@@ -187,9 +187,7 @@ void ReadFields(FieldReader in, raft::AppendReply* out) {
 
 // A ReadProbe, or its reply.
 template <typename Body>
-concept Round = requires(Body body) {
-  body.round;
-};
+concept Round = requires(Body body) { body.round; };
 
 void WriteFields(const Round auto& body, auto& out) {
   using Proto = proto::ReadProbe;

@@ -133,8 +133,7 @@ typedef struct ringfort_options {
   const char* token;
 } ringfort_options;
 
-#define RINGFORT_OPTIONS \
-  { sizeof(ringfort_options), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL }
+#define RINGFORT_OPTIONS {sizeof(ringfort_options), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL}
 
 /* Which sort keys of a shard key; all zero: all of them. */
 typedef struct ringfort_range {

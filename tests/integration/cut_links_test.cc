@@ -251,9 +251,8 @@ TEST_F(CutLinksOfManyShards, LargeMessagesPassAWayWithAWrongMtu) {
     return before != 0 && dials() == before;
   };
   EXPECT_TRUE(Eventually(seconds(30), rests));
-  EXPECT_TRUE(std::ranges::any_of(nodes_, [](const auto& node) {
-    return node->Output().contains("check the MTU");
-  }));
+  EXPECT_TRUE(std::ranges::any_of(
+      nodes_, [](const auto& node) { return node->Output().contains("check the MTU"); }));
 }
 
 // The run: the clients' NAT gateway is replaced. One that kept calling waited 15 s for TCP.

@@ -78,7 +78,7 @@ class FullDisk : public testing::Test {
   void Fill(std::uint32_t node, std::uint64_t leave_mib, DiskRoom room) {
     // Again and again: the node's own files come and go, too.
     EXPECT_TRUE(Eventually(seconds(20), [&] {
-      struct statvfs found {};
+      struct statvfs found{};
       EXPECT_EQ(::statvfs(cluster_->data_dir(node).c_str(), &found), 0);
       const std::uint64_t free = found.f_bavail * found.f_frsize;
       const int fd = ::open(Ballast(node).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -233,7 +233,7 @@ TEST_F(FullDisk, OfTablesThatNoManifestNamesDoesNotKeepItFromStarting) {
 TEST_F(FullDisk, WithoutInodes) {
   StartCluster(1, 1);
   const auto limit_inodes = [&](std::uint64_t free, DiskRoom room) {
-    struct statvfs found {};
+    struct statvfs found{};
     ASSERT_EQ(::statvfs(cluster_->data_dir(1).c_str(), &found), 0);
     const std::string limit = "nr_inodes=" + std::to_string(found.f_files - found.f_ffree + free);
     ASSERT_EQ(::mount("", cluster_->data_dir(1).c_str(), "", MS_REMOUNT, limit.c_str()), 0);

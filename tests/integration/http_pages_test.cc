@@ -160,8 +160,7 @@ TEST_F(HttpPages, TellThePageWhatChangesAndTakeItsOrders) {
     const std::string has = revision();
     std::this_thread::sleep_for(seconds(1));
     const std::string glance = Get(1, "/status.json?after=" + has);
-    return glance.contains("\"busy\":") &&
-           !glance.contains("\"cluster\":");
+    return glance.contains("\"busy\":") && !glance.contains("\"cluster\":");
   })) << Get(1, "/status.json");
 
   EXPECT_NE(post("nonsense").find("this is no order"), std::string::npos);

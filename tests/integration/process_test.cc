@@ -109,9 +109,8 @@ TEST_F(HostTest, ANodeThatDoesNotRunYetEndsWhenItIsTold) {
                  "--listen=127.0.0.1:" + std::to_string(FreePort()),
                  "--data_dir=" + (scratch_.path() / "nine").string()},
                 NewOutput());
-  ASSERT_TRUE(Eventually(seconds(10), [&] {
-    return joins.Output().contains("joining");
-  })) << joins.Output();
+  ASSERT_TRUE(Eventually(seconds(10), [&] { return joins.Output().contains("joining"); }))
+      << joins.Output();
   joins.Signal(SIGTERM);
   EXPECT_EQ(joins.Wait(seconds(3)), 0) << joins.Output();
 
@@ -167,7 +166,9 @@ TEST_F(HostTest, WhatIsStoredIsNobodyElsesToRead) {
   EXPECT_GT(seen, 10);
   fs::permissions(dir, fs::perms::owner_all | fs::perms::group_read | fs::perms::group_exec);
   cluster.Start(1);
-  { Client client = cluster.Connect(); }
+  {
+    Client client = cluster.Connect();
+  }
   EXPECT_EQ(fs::status(dir).permissions(), fs::perms::owner_all)
       << "it was made by a release before";
   ASSERT_EQ(cluster.Stop(1), 0);

@@ -169,10 +169,7 @@ TEST_F(Recovery, FromOneNodeOfThree) {
 
   // Two fresh nodes, and the cluster does the rest.
   for (const std::uint32_t node : {4U, 5U}) cluster_.StartJoining(node);
-  ASSERT_TRUE(Eventually(seconds(90),
-                         [&] {
-                           return IsWhole(client, {2, 3});
-                         }))
+  ASSERT_TRUE(Eventually(seconds(90), [&] { return IsWhole(client, {2, 3}); }))
       << Ctl({"top", "--once"}).out << cluster_.Output(1);
   ExpectAll(client);
 

@@ -16,12 +16,12 @@ constexpr double kHeight = 180;
 struct Series {
   const char* name;
   const char* colour;
-  double PlotPoint::*value;
+  double PlotPoint::* value;
 };
 
 /// From 0, in at most five steps of 1, 2 or 5 times a power of ten.
 struct Axis {
-  Axis(const std::vector<PlotPoint>& points, double PlotPoint::*value) {
+  Axis(const std::vector<PlotPoint>& points, double PlotPoint::* value) {
     double most = 1e-3;
     for (const PlotPoint& point : points) most = std::max(most, point.*value);
     const double power = std::pow(10, std::floor(std::log10(most / 5)));

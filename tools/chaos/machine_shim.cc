@@ -131,7 +131,7 @@ class HeldWrites {
 
   /// None: it is not one of the node's files of data.
   static File FileOf(int fd) {
-    struct stat found {};
+    struct stat found{};
     const bool regular = ::fstatat(fd, "", &found, AT_EMPTY_PATH) == 0 && S_ISREG(found.st_mode);
     const bool appends = (::fcntl(fd, F_GETFL) & O_APPEND) != 0;
     const bool ours = regular && !appends && (PathHolds(fd, "/log/") || PathHolds(fd, "/data/"));

@@ -11,8 +11,8 @@ constexpr std::chrono::milliseconds kLookForInterrupt{50};
 
 volatile std::sig_atomic_t interrupted = 0;
 
-struct sigaction before_interrupt {};
-struct sigaction before_terminate {};
+struct sigaction before_interrupt{};
+struct sigaction before_terminate{};
 
 void OnInterrupt(int signal) {
   interrupted = 1;
@@ -23,7 +23,7 @@ void OnInterrupt(int signal) {
 
 Interrupt::Interrupt() {
   interrupted = 0;
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = OnInterrupt;
   ::sigaction(SIGINT, &action, &before_interrupt);
   ::sigaction(SIGTERM, &action, &before_terminate);

@@ -1,7 +1,7 @@
 #include "tools/cli/json_text.h"
 
-#include <format>
 #include <algorithm>
+#include <format>
 #include <string_view>
 
 #include "base/text.h"

@@ -1,7 +1,7 @@
 #include "tools/cli/numbers.h"
 
-#include <format>
 #include <array>
+#include <format>
 
 namespace ringfort::cli {
 

@@ -20,8 +20,7 @@ int main() {
   }
   const ringfort::Status status = client.status();
   std::cout << status.ToString() << " (" << took.count() << " ms)\n";
-  if (status.code() != ringfort::Code::kUnavailable ||
-      !status.message().contains("127.0.0.1:1")) {
+  if (status.code() != ringfort::Code::kUnavailable || !status.message().contains("127.0.0.1:1")) {
     std::cerr << "expected Unavailable with the seed's address in its message\n";
     return 1;
   }

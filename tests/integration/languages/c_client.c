@@ -124,7 +124,8 @@ static void EntriesThatEnd(ringfort_client* client) {
 }
 
 static void Ranges(ringfort_client* client) {
-  END(ringfort_put(client, ringfort_text_key("r", "a/1"), ringfort_text("1"), nullptr), RINGFORT_OK);
+  END(ringfort_put(client, ringfort_text_key("r", "a/1"), ringfort_text("1"), nullptr),
+      RINGFORT_OK);
   END(ringfort_put(client, ringfort_text_key("r", "b"), ringfort_text("1"), nullptr), RINGFORT_OK);
   ringfort_options options = RINGFORT_OPTIONS;
   options.max_age_ms = 1000;
@@ -182,7 +183,8 @@ static void Many(ringfort_client* client) {
 
 static void Callbacks(ringfort_client* client) {
   struct Heard heard = {nullptr, 0, RINGFORT_OK};
-  ringfort_call* call = ringfort_put(client, ringfort_text_key("c", "x"), ringfort_text("1"), nullptr);
+  ringfort_call* call =
+      ringfort_put(client, ringfort_text_key("c", "x"), ringfort_text("1"), nullptr);
   ringfort_call_wait(call);
   ringfort_call_then(call, Hear, &heard); /* At once, for it has ended. */
   EXPECT(heard.times == 1);
@@ -208,7 +210,8 @@ static void ACallbackNeedsTheWaitersLock(ringfort_client* client) {
   pthread_mutexattr_settype(&recursive, PTHREAD_MUTEX_RECURSIVE);
   pthread_mutex_init(&lock, &recursive);
   pthread_mutex_lock(&lock);
-  ringfort_call* call = ringfort_put(client, ringfort_text_key("c", "x"), ringfort_text("1"), nullptr);
+  ringfort_call* call =
+      ringfort_put(client, ringfort_text_key("c", "x"), ringfort_text("1"), nullptr);
   ringfort_call_then(call, PassLock, &lock);
   END(call, RINGFORT_OK);
   pthread_mutex_unlock(&lock);

@@ -201,8 +201,7 @@ node::NodeServices SimulatedNode::Services() {
     if (line.contains("quarantined") || IsUnexplained(line)) {
       complain_("nodes that run", Text(id_) + ": " + line);
     }
-    if (line.contains("cannot be true"))
-      complain_(kHonesty, Text(id_) + ": " + line);
+    if (line.contains("cannot be true")) complain_(kHonesty, Text(id_) + ": " + line);
   };
   services.draw_secret = [this] { return secrets_.Next(); };
   services.counters = [] { return std::vector<std::pair<std::string, std::uint64_t>>(); };

@@ -139,7 +139,7 @@ TEST(OutputFile, LeavesNothingBehindWhenItIsNotFinished) {
 }
 
 mode_t ModeOf(const std::string& path) {
-  struct stat facts {};
+  struct stat facts{};
   EXPECT_EQ(::lstat(path.c_str(), &facts), 0) << path;
   return facts.st_mode;
 }

@@ -26,8 +26,7 @@ class MoveTallyTest : public ::testing::Test {
   MoveTallyTest() { state_.moves = SampleMoves(); }
 
   void Look() {
-    tally_.Update(
-        state_, [](const MoveView&) { return true; }, now_);
+    tally_.Update(state_, [](const MoveView&) { return true; }, now_);
   }
   /// The shard's move ends.
   void Done(std::uint32_t shard) {
@@ -76,8 +75,7 @@ TEST_F(MoveTallyTest, AMoveThatIsNoLongerListedIsDoneWhereItsShardIsThere) {
 }
 
 TEST_F(MoveTallyTest, AMoveThatIsAnotherChangesByNowDoesNotCount) {
-  tally_.Update(
-      state_, [](const MoveView& move) { return move.shard != 2; }, now_);
+  tally_.Update(state_, [](const MoveView& move) { return move.shard != 2; }, now_);
   EXPECT_EQ(tally_.shards(), 1U);
 }
 

@@ -179,8 +179,7 @@ TEST_F(HttpsTest, WhoSpeaksPlainlyIsToldHowToAsk) {
     session.TakeOutgoing(&bytes);
     socket.Write(bytes);
     std::string answer;
-    while (!answer.contains("hello") &&
-           !answer.contains("any more")) {
+    while (!answer.contains("hello") && !answer.contains("any more")) {
       session.Receive(socket.ReadBytes());
       std::array<char, 4096> room{};
       answer.append(room.data(), session.Read(room));

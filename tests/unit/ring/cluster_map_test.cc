@@ -72,9 +72,7 @@ TEST(CheckMap, NamesTheFirstThingThatIsWrong) {
       {"is placed on node 5, which was removed",
        [](ClusterMap* map) { map->nodes[1].state = NodeState::kRemoved; }},
       {"shard 1 is placed on node 5 twice",
-       [](ClusterMap* map) {
-         map->placement[1] = {NodeId(5), NodeId(5)};
-       }},
+       [](ClusterMap* map) { map->placement[1] = {NodeId(5), NodeId(5)}; }},
   };
   for (const auto& [message, damage] : cases) {
     ClusterMap map = SmallMap();

@@ -70,8 +70,8 @@ bool Spread(const std::vector<NodeInfo>& nodes, const std::vector<NodeId>& voter
 }
 
 std::size_t Kept(const std::vector<NodeId>& current, const std::vector<NodeId>& voters) {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      current, [&](NodeId id) { return std::ranges::contains(voters, id); }));
+  return static_cast<std::size_t>(
+      std::ranges::count_if(current, [&](NodeId id) { return std::ranges::contains(voters, id); }));
 }
 
 // The dumb twin: of all sets of that size, those that are spread; the most of `current` in one.

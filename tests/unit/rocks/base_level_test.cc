@@ -93,9 +93,11 @@ class BaseLevel : public testing::Test {
     ASSERT_TRUE(data_->Flush().ok());
     const auto rests = [&] {
       return store_->FilesByLevel().front() < 4 &&
-             std::ranges::none_of(store_->Figures(), [](const auto& figure) {
-               return figure.first.starts_with("num-running") && figure.second > 0;
-             });
+             std::ranges::none_of(
+                 store_->Figures(),
+                 [](const auto& figure) {
+                   return figure.first.starts_with("num-running") && figure.second > 0;
+                 });
     };
     ASSERT_TRUE(Await(rests, std::chrono::seconds(60)));
   }

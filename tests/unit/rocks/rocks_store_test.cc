@@ -611,7 +611,9 @@ TEST_F(EmptiedAsARange, ManyEntriesAreNoShortWork) {
   const DiskWait::ShortWork is_short;
   ASSERT_TRUE(data_->Range({.begin = "a", .end = "b"}, ReadDepth::kDisk).ok());
   if (data_->flushed_applied().value() > At(0)) GTEST_SKIP() << "they were flushed away too soon";
-  { const DiskWait wait; }
+  {
+    const DiskWait wait;
+  }
   EXPECT_EQ(pool.waits, "");
 }
 

@@ -148,7 +148,9 @@ TEST_F(RowCacheTest, NorDoesOneStayWhereTheRowIsEvictedMeanwhile) {
 TEST_F(RowCacheTest, AWriteThatFailsLeavesNothingToBelieve) {
   Offer("a", "old", &rows_);
   const std::vector<Mutation> mutations = {{Kind::kPut, "a", "new"}};
-  { const RowCache::Writing writing(&rows_, mutations); }
+  {
+    const RowCache::Writing writing(&rows_, mutations);
+  }
   EXPECT_EQ(RowOf(rows_, "a"), std::nullopt);
 }
 

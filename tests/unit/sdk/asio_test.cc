@@ -105,7 +105,9 @@ TEST_F(AsioTest, NeverCompletesInsideTheCallWithoutAnExecutorEither) {
     const std::lock_guard held(mutex);
     AsyncGet(*client_, "", {},
              [&mutex, promise = std::move(promise)](const Result<Found>& found) mutable {
-               { const std::lock_guard lock(mutex); }
+               {
+                 const std::lock_guard lock(mutex);
+               }
                promise.set_value(found.status().code());
              });
   }

@@ -229,8 +229,7 @@ TEST_F(ClientTest, AChildOfForkIsToldToConnectAnew) {
   if (child == 0) {
     ::alarm(20);
     const auto refused = [](const Status& status) {
-      return status.code() == Code::kInvalidArgument &&
-             status.message().contains("forked");
+      return status.code() == Code::kInvalidArgument && status.message().contains("forked");
     };
     bool right = refused(client_->Get("k").status()) && refused(client_->Map().status()) &&
                  refused(client_->MultiGet({"k", "l"}).at(1).status()) &&

@@ -72,7 +72,7 @@ class UnpluggedDisk final : public wal::Disk {
     std::string before;
   };
   static ino_t FileOf(int fd) {
-    struct stat found {};
+    struct stat found{};
     RF_CHECK(::fstat(fd, &found) == 0);
     return found.st_ino;
   }

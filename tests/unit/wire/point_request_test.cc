@@ -110,14 +110,14 @@ TEST(PointRequest, AnyOtherWriteIsLeftToProtobuf) {
   const std::string large(limits::kValueMax + 1, 'v');
   Random random(1);
   for (const Change& change :
-       std::vector<Change>{[](auto&write, auto&put) { *write.add_operations() = put; },
-                           [](auto&write, auto&) { write.add_operations(); },
-                           [](auto&write, auto&) { write.clear_operations(); },
-                           [](auto&write, auto&) { write.set_return_previous(true); },
-                           [](auto&, auto&put) { put.set_kind(proto::Operation::DELETE); },
-                           [](auto&, auto&put) { put.mutable_condition(); },
-                           [](auto&, auto&put) { put.mutable_expiry(); },
-                           [&large](auto&, auto&put) { put.set_value(large); }}) {
+       std::vector<Change>{[](auto& write, auto& put) { *write.add_operations() = put; },
+                           [](auto& write, auto&) { write.add_operations(); },
+                           [](auto& write, auto&) { write.clear_operations(); },
+                           [](auto& write, auto&) { write.set_return_previous(true); },
+                           [](auto&, auto& put) { put.set_kind(proto::Operation::DELETE); },
+                           [](auto&, auto& put) { put.mutable_condition(); },
+                           [](auto&, auto& put) { put.mutable_expiry(); },
+                           [&large](auto&, auto& put) { put.set_value(large); }}) {
     proto::Request request = AnyPut(&random);
     change(*request.mutable_write(), *request.mutable_write()->mutable_operations(0));
     EXPECT_FALSE(DecodePointRequest(request.SerializeAsString()).has_value());

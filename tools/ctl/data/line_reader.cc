@@ -52,7 +52,7 @@ Result<LineReader> LineReader::Open(const std::string& path, std::size_t line_by
   Result<int> file = OpenToRead(path);
   if (!file.ok()) return file.status();
   LineReader reader(*file, path, line_bytes_max);
-  struct stat facts {};
+  struct stat facts{};
   if (::fstat(*file, &facts) == 0 && S_ISREG(facts.st_mode)) {
     reader.total_bytes_ = static_cast<std::uint64_t>(facts.st_size);
   }

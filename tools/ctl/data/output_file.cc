@@ -45,8 +45,8 @@ Result<OutputFile> OutputFile::Open(const std::string& path) {
   OutputFile output(STDOUT_FILENO, path);
   if (output.is_standard_output()) return output;
   output.file_ = -1;
-  struct stat there {};
-  struct stat link {};
+  struct stat there{};
+  struct stat link{};
   const bool is_there = ::stat(path.c_str(), &there) == 0;
   // A link that leads nowhere: what it names is made.
   const bool dangles = !is_there && ::lstat(path.c_str(), &link) == 0 && S_ISLNK(link.st_mode);

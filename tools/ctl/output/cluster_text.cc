@@ -1,7 +1,7 @@
 #include "tools/ctl/output/cluster_text.h"
 
-#include <format>
 #include <algorithm>
+#include <format>
 #include <iterator>
 
 #include "tools/cli/numbers.h"

@@ -20,8 +20,8 @@ constexpr std::string_view kLeave = "\x1b[?25h\x1b[?1049l";
 void LeaveAndObey(int signal) {
   const int error = errno;
   std::ignore = ::write(STDOUT_FILENO, kLeave.data(), kLeave.size());
-  const struct sigaction plain {};
-  struct sigaction own {};
+  const struct sigaction plain{};
+  struct sigaction own{};
   ::sigaction(signal, &plain, &own);
   sigset_t only;
   ::sigemptyset(&only);
@@ -37,7 +37,7 @@ void LeaveAndObey(int signal) {
 }  // namespace
 
 Screen::Handlers::Handlers() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = LeaveAndObey;
   action.sa_flags = SA_RESTART;
   for (std::size_t i = 0; i < kSignals.size(); ++i) {

@@ -1,9 +1,9 @@
 #include "tools/ctl/trust/certs.h"
 
-#include <format>
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <format>
 #include <sstream>
 #include <string>
 #include <utility>
