@@ -90,7 +90,7 @@ using ClusterId = RandomId<struct ClusterTag>;
 }  // namespace ringfort
 
 template <typename Tag, typename Rep>
-struct std::hash<ringfort::StrongNumber<Tag, Rep>> {
+struct std::hash<ringfort::StrongNumber<Tag, Rep>> {  // NOLINT: the standard invites it
   std::size_t operator()(ringfort::StrongNumber<Tag, Rep> number) const noexcept {
     return std::hash<Rep>()(number.value());
   }

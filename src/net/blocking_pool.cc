@@ -139,7 +139,7 @@ void BlockingPool::OnLongWaitBegins() {
       if (!stopping_ && threads_.size() < std::min(parallelism_ + waiting_, threads_max_)) {
         AddThread();
       }
-    } catch (const std::system_error&) {
+    } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch)
       // The system has none now. Tasks wait longer, and the next read tries again.
     }
     if (!MayBegin()) return;

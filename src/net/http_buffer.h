@@ -14,7 +14,7 @@ class ShrinkingBuffer : public boost::beast::flat_buffer {
   explicit ShrinkingBuffer(std::size_t bytes_max) : boost::beast::flat_buffer(bytes_max) {}
 
   /// `bytes` are at most size().
-  void consume(std::size_t bytes) {
+  void consume(std::size_t bytes) {  // NOLINT(bugprone-derived-method-shadowing-base-method)
     reusable().consume(bytes);
     max_size(max_size() - bytes);
   }

@@ -131,7 +131,8 @@ std::string StateOf(const std::string& stat) {
 
 template <typename T>
 bool Set(const char* name, T value) {
-  return ::mallctl != nullptr && ::mallctl(name, nullptr, nullptr, &value, sizeof(value)) == 0;
+  return ::mallctl != nullptr &&
+         ::mallctl(name, nullptr, nullptr, static_cast<void*>(&value), sizeof(value)) == 0;
 }
 
 std::size_t Read(const char* name) {

@@ -138,7 +138,7 @@ bool HasFalseList(X509_STORE* store) {
 /// OpenSSL would do that in each handshake, and send the root, which the other side has.
 void CompleteChain(SSL_CTX* context) {
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context, &chain);
+  SSL_CTX_get0_chain_certs(context, static_cast<void*>(&chain));
   if (chain != nullptr) return;
   // Whether it is good is for the other side to say.
   SSL_CTX_build_cert_chain(context,

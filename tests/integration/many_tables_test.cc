@@ -84,7 +84,7 @@ void FillRestartAndReadAll(std::uint32_t shards, int entries, int restarts) {
 
 int FromEnvironment(const char* name, int otherwise) {
   const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::atoi(text);
+  return text == nullptr ? otherwise : std::stoi(text);
 }
 
 TEST(ManyTables, Of64Shards) {

@@ -115,7 +115,7 @@ class Registers final : public Workload {
     if (*version == 0) {
       options.if_absent = true;
     } else {
-      options.if_version = *version;
+      options.if_version = version;
     }
     const Status done = client_.Put(key, call.value, options).status();
     call.end_ns = NowNs();

@@ -88,9 +88,9 @@ class Writes {
     if (!counts_) return;
     if (ok) {
       // While a write hangs, others would have begun and hung, too (Tene: "coordinated omission").
-      const double interval = std::chrono::duration<double, std::milli>(kInterval).count();
-      double took = std::chrono::duration<double, std::milli>(Clock::now() - begin).count();
-      for (; took > 0; took -= interval) took_ms_.push_back(took);
+      for (auto took = Clock::now() - begin; took.count() > 0; took -= kInterval) {
+        took_ms_.push_back(std::chrono::duration<double, std::milli>(took).count());
+      }
     } else {
       ++failed_;
     }

@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/simulated_node.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <charconv>
 #include <utility>
 
 #include "base/check.h"
@@ -253,9 +253,12 @@ void SimulatedNode::OnTooOld() {
 
 // Of damage that nobody has done.
 bool SimulatedNode::IsUnexplained(const std::string& line) const {
+  constexpr std::string_view kBegin = "shard ";
+  if (!line.starts_with(kBegin) || !line.contains("damaged, it votes")) return false;
   std::uint32_t shard = 0;
-  if (std::sscanf(line.c_str(), "shard %u: damaged, it votes", &shard) != 1) return false;
-  if (!line.contains("damaged, it votes")) return false;
+  if (std::from_chars(line.data() + kBegin.size(), line.data() + line.size(), shard).ec !=
+      std::errc())
+    return false;
   return std::ranges::none_of(
       damaged_, [shard](const auto& one) { return one.first.shard == ShardId(shard); });
 }

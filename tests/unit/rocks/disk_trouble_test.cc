@@ -216,6 +216,7 @@ class DiskTrouble : public testing::Test {
     const auto passed = std::async(std::launch::async, other);
     EXPECT_EQ(passed.wait_for(kPatience), std::future_status::ready);
     go_on.set_value();
+    read.wait();
   }
 
   static constexpr std::chrono::seconds kPatience{10};
