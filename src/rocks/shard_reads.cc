@@ -8,6 +8,7 @@
 #include "rocks/read_breaker.h"
 #include "rocks/rocks_shard.h"
 #include "rocks/rocks_status.h"
+#include "storage/encoding.h"
 #include "storage/page_builder.h"
 
 namespace ringfort::rocks {

@@ -30,6 +30,8 @@ set_source_files_properties(planted.cc PROPERTIES COMPILE_DEFINITIONS RINGFORT_M
 target_link_libraries(ringfort_planted PUBLIC ringfort_sim_cluster)
 ringfort_compile_options(ringfort_planted)
 ringfort_optimize_less(ringfort_planted -O1)
+# A copy names its original in #line, so GCC takes its unnamed namespace for a header's.
+target_compile_options(ringfort_planted PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 set_target_properties(ringfort_planted PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 foreach(source IN LISTS originals)
   set(copy ${CMAKE_CURRENT_BINARY_DIR}/${source})

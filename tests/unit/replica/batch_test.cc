@@ -143,12 +143,6 @@ TEST_F(Batches, ACounterPassesNoLimit) {
   EXPECT_EQ(Do({bounded}).numbers, Numbers({99}));
 }
 
-/// As it is made once the cluster's feature level is the newest.
-proto::Command Newest(proto::Command command) {
-  command.set_level(features::kNewest.value());
-  return command;
-}
-
 TEST_F(Batches, ARangeIsDeletedAmongOtherChanges) {
   Do({Put("a", "1"), Put("b", "1"), Put("c", "1"), Put("d", "1")});
   EXPECT_EQ(Do({Put("b", "2"), DeleteRange("b", "d"), Put("c", "2")}).code, Code::kOk);

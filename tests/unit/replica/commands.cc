@@ -116,6 +116,11 @@ proto::Command Newer(proto::Command command, std::uint64_t drawn) {
   return command;
 }
 
+proto::Command Newest(proto::Command command) {
+  command.set_level(features::kNewest.value());
+  return command;
+}
+
 proto::Command At(std::uint64_t shard_time_us, proto::Command command) {
   command.set_level(features::kExpiry.value());
   command.set_shard_time_us(shard_time_us);

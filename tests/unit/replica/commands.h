@@ -54,6 +54,9 @@ proto::Command Write(WriteId id, const std::vector<proto::Operation>& operations
 /// that it opens has the id `drawn`.
 proto::Command Newer(proto::Command command, std::uint64_t drawn = 0);
 
+/// The same at features::kNewest.
+proto::Command Newest(proto::Command command);
+
 /// The same at features::kExpiry, stamped with that time of the shard.
 proto::Command At(std::uint64_t shard_time_us, proto::Command command);
 

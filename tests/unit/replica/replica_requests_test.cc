@@ -614,7 +614,7 @@ TEST(PrimaryThatDoesNotServe, HasOneRoundForAllItsReads) {
   world.Acknowledge(2);
   world.replica().OnPromise({NodeId(2), {}, {}}, world.replica().raft().term(), world.Now(),
                             world.Now());
-  world.Pass(20ms);
+  world.Pass(milliseconds(20));
   world.Settle();
   for (const auto& read : reads) {
     EXPECT_EQ(read->calls, 1);
