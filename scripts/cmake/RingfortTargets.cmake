@@ -28,6 +28,9 @@ function(ringfort_sanitize target)
     if(RINGFORT_SANITIZE MATCHES "undefined")
       target_compile_options(${target} PRIVATE -fno-sanitize-recover=undefined)
     endif()
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+      target_compile_options(${target} PRIVATE -Wno-maybe-uninitialized)  # False with a sanitizer, in <regex> for one.
+    endif()
     if(RINGFORT_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
       target_compile_options(${target} PRIVATE -Wno-tsan)  # Atomic fences, in Boost's headers.
     endif()

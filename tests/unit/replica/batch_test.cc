@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "features/features.h"
 #include "storage/encoding.h"
 #include "tests/unit/replica/commands.h"
 
