@@ -21,22 +21,23 @@ namespace {
 TEST(BlockingPoolTest, WhoAsksForLittleDoesNotWaitForAllOfAnother) {
   std::string order;
   std::promise<void> may_begin;
-  std::latch done(7);
+  // No latch: GCC 16's may end its wait in code that ThreadSanitizer does not see.
+  std::promise<void> done;
   const int one = 1;
   const int other = 2;
   BlockingPool pool(1);
   // The only thread is busy until everything is queued.
-  pool.Post([begun = may_begin.get_future().share()] { begun.wait(); });
+  pool.Post([begun = may_begin.get_future()] { begun.wait(); });
   const auto post = [&](const int* asker, char name) {
     pool.PostFor(asker, [&, name] {
       order += name;
-      done.count_down();
+      if (order.size() == 7) done.set_value();
     });
   };
   for (const char name : {'a', 'b', 'c', 'd', 'e'}) post(&one, name);
   for (const char name : {'X', 'Y'}) post(&other, name);
   may_begin.set_value();
-  done.wait();
+  done.get_future().wait();
   EXPECT_EQ(order, "aXbYcde");
 }
 
