@@ -233,7 +233,12 @@ TEST_F(RecentWritesTest, AreDrainedWithoutAWaitOfTheirReplica) {
 TEST_F(RecentWritesTest, ThatNeverPauseAreFlushedAllTheSame) {
   Open(2 << 20);
   constexpr std::uint64_t kPuts = 100'000;
+  constexpr std::uint64_t kPutBytesMin = 58;
   for (std::uint64_t i = 0; i < kPuts; ++i) PutNext(kPuts);
+  // Their flushes have begun. When those end is up to the disk.
+  const auto unflushed = [this] { return dynamic_cast<RocksShard&>(*data_).unflushed(); };
+  EXPECT_LT(unflushed().bytes, kPuts / 2 * kPutBytesMin);
+  ASSERT_TRUE(Soon([&] { return !unflushed().is_flushing; }));
   Open(2 << 20);
   EXPECT_GT(data_->applied().index.value(), kPuts / 2);
 }
