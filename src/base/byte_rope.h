@@ -16,56 +16,62 @@ namespace ringfort {
 class ByteRope {
  public:
   /// Whatever is bytes can become one.
-  ByteRope(std::string bytes = {}) : head_(std::move(bytes)) {}  // NOLINT(*-explicit-*)
+  ByteRope(std::string bytes = {}) : own_(std::move(bytes)) {}  // NOLINT(*-explicit-*)
 
   /// Bytes that are added belong behind all that is there.
-  void Append(SharedBytes shared) { rest_.push_back({std::move(shared), {}}); }
+  void Append(SharedBytes shared) { shared_.push_back({own_.size(), std::move(shared)}); }
+  /// Copies only the other's own bytes.
   void Append(ByteRope other) {
-    end()->append(other.head_);
-    for (Part& part : other.rest_) rest_.push_back(std::move(part));
+    for (Shared& part : other.shared_) {
+      shared_.push_back({own_.size() + part.at, std::move(part.bytes)});
+    }
+    own_.append(other.own_);
   }
-  /// Its own last bytes: to be added to.
-  [[nodiscard]] std::string* end() { return rest_.empty() ? &head_ : &rest_.back().own; }
+  /// All its own bytes. What is appended to them belongs behind all that is there.
+  [[nodiscard]] std::string& own() { return own_; }
 
+  [[nodiscard]] bool shares() const { return !shared_.empty(); }
   [[nodiscard]] std::size_t size() const {
-    std::size_t bytes = head_.size();
-    for (const Part& part : rest_) bytes += part.shared.size() + part.own.size();
+    std::size_t bytes = own_.size();
+    for (const Shared& part : shared_) bytes += part.bytes.size();
     return bytes;
   }
 
-  /// The pieces, in order; some may be empty.
-  [[nodiscard]] std::vector<std::string_view> views() const {
-    std::vector<std::string_view> views{head_};
-    for (const Part& part : rest_) {
-      views.push_back(part.shared.view());
-      views.push_back(part.own);
+  /// Calls `visit(std::string_view)` with the pieces, in order; some may be empty.
+  template <typename Visit>
+  void ForEachView(const Visit& visit) const {
+    const std::string_view own = own_;
+    std::size_t begin = 0;
+    for (const Shared& part : shared_) {
+      visit(own.substr(begin, part.at - begin));
+      visit(part.bytes.view());
+      begin = part.at;
     }
+    visit(own.substr(begin));
+  }
+  [[nodiscard]] std::vector<std::string_view> views() const {
+    std::vector<std::string_view> views;
+    views.reserve(2 * shared_.size() + 1);
+    ForEachView([&views](std::string_view view) { views.push_back(view); });
     return views;
   }
   /// All of it as one string: copies, unless it is one.
   [[nodiscard]] std::string Join() && {
-    for (const Part& part : rest_) head_.append(part.shared.view()).append(part.own);
-    rest_.clear();
-    return std::move(head_);
-  }
-  /// Hands over each piece, a std::string or SharedBytes, in order.
-  template <typename Visit>
-  void TakeApart(const Visit& visit) && {
-    visit(std::move(head_));
-    for (Part& part : rest_) {
-      visit(std::move(part.shared));
-      visit(std::move(part.own));
-    }
-    rest_.clear();
+    if (!shares()) return std::move(own_);
+    std::string joined;
+    joined.reserve(size());
+    ForEachView([&joined](std::string_view view) { joined.append(view); });
+    return joined;
   }
 
  private:
-  struct Part {
-    SharedBytes shared;
-    std::string own;
+  struct Shared {
+    /// So many of own_ stand before it.
+    std::size_t at;
+    SharedBytes bytes;
   };
-  std::string head_;
-  std::vector<Part> rest_;
+  std::string own_;
+  std::vector<Shared> shared_;
 };
 
 }  // namespace ringfort

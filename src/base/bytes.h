@@ -44,6 +44,17 @@ class SharedBytes {
   std::size_t size_ = 0;
 };
 
+/// Whoever sends, writes or keeps SharedBytes takes them from where they are, from this size on.
+/// Fewer cost less to copy than to point to (decision 0095).
+inline constexpr std::size_t kSharedBytesMin = 1024;
+
+inline std::string Concatenate(std::string_view first, std::string_view second) {
+  std::string both;
+  both.reserve(first.size() + second.size());
+  both.append(first).append(second);
+  return both;
+}
+
 // Little-endian numbers for frames and log records.
 
 /// `bytes` has room for sizeof(T).

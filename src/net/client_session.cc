@@ -323,11 +323,6 @@ bool ClientSession::TakePoint(const wire::Frame& frame) {
   if (!point) return false;
   if (const std::optional<std::uint64_t> ticket =
           responder_->Enter(frame.request_id, BytesOf(frame), /*is_scan=*/false)) {
-    SharedBytes value;
-    if (point->has_large_value()) {
-      value = connection_->Share(point->put->value);
-      point->put->shared_value = &value;
-    }
     points_.Add(*ticket, *point);
   } else {
     OnPassedOver(frame.request_id);

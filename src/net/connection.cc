@@ -466,7 +466,7 @@ void Connection::LetGo() {
   }
   chunks_.clear();
   FreeIfLarge(&chunks_);
-  FreeIfLarge(&write_buffers_);
+  unsent_ = {};
   // The last step: the group, and then the loop, may go once it is taken.
   group_->Remove(this);
 }

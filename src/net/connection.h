@@ -14,6 +14,7 @@
 
 #include "auth/identity.h"
 #include "base/byte_budget.h"
+#include "base/io_vector.h"
 #include "base/time.h"
 #include "net/address.h"
 #include "net/asio.h"
@@ -177,8 +178,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Writes what was sent now, not at the end of the turn.
   void Flush() { StartWrite(); }
 
-  /// Inside OnFrames, or while it is paused there: as FrameReader::Share.
-  [[nodiscard]] SharedBytes Share(std::string_view part) const { return frames_.Share(part); }
   /// Inside OnFrames: reads no more until Resume(), which must come, and may come from any thread.
   void Pause() { paused_ = true; }
   void Resume();
@@ -265,16 +264,18 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// The same at the end of the turn of `sender`, on which it is called. With mutex_.
   void WakeWriterAfter(EventLoop* sender);
   void StartWrite();
-  /// What is in write_buffers_.
+  /// What is in unsent_.
   void Write();
-  /// False: something is left of it.
-  bool WriteAtOnce();
-  void CountWritten(std::size_t bytes) const;
+  /// Gives the socket what it takes of unsent_ at once. would_block: it is full now.
+  ErrorCode SendPiece();
+  /// Goes on in a later task, after SendPiece has returned that.
+  void WriteLater(ErrorCode sent);
+  void OnWritable(ErrorCode error);
   /// Nothing waits and nothing is being written. With mutex_.
   void TrimWriter();
-  /// The next part of chunks_ into write_buffers_; false: there is none.
+  /// The next piece of Io::unencrypted into unsent_; false: there is none.
   bool EncryptNext();
-  void OnWritten(ErrorCode error, std::size_t bytes);
+  void OnWritten(ErrorCode error);
   /// Looks from time to time, until no byte waits, whether the other machine acknowledges.
   void WatchProgress();
   void LookAtProgress();
@@ -340,8 +341,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// As TcpState::acknowledged_bytes, at the last look for a side that is stuck.
   std::uint64_t acknowledged_bytes_ = 0;
   /// On their way to the socket.
-  std::vector<Chunk> chunks_;
-  std::vector<asio::const_buffer> write_buffers_;
+  std::vector<ByteRope> chunks_;
+  /// What is left of them; with TLS, of Io::encrypted.
+  IoVector unsent_;
 
   mutable std::mutex mutex_;
   // With mutex_.

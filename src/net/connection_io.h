@@ -23,10 +23,9 @@ struct Connection::Io {
   Tcp::socket socket;
   /// Null: plain bytes.
   std::unique_ptr<tls::Session> tls;
-  /// What is being written of it, and the first byte of chunks_ that is not.
+  /// What is being written of it, and what follows of chunks_.
   std::string encrypted;
-  std::size_t next_chunk = 0;
-  std::size_t next_byte = 0;
+  IoVector unencrypted;
   std::optional<Dialer> dialer;
   asio::steady_timer deadline;
   asio::steady_timer next_look;

@@ -15,9 +15,28 @@ namespace {
 
 /// With which each TLS connection begins (RFC 8446, section 5.1), and no frame.
 constexpr char kTlsHandshake = 22;
+/// Of plain bytes in one record, by the same section.
+constexpr std::size_t kRecordBytesMax = std::size_t{1} << 14;
 
 std::string NotTakenAnyMore(const std::string& what) {
   return "the " + what + " that was shown is not taken any more";
+}
+
+/// Each write to the session ends a record. So parts that are shorter than one are joined first.
+void Encrypt(std::span<const iovec> parts, tls::Session* session) {
+  if (parts.size() == 1) return session->Write(ViewOf(parts.front()));
+  char record[kRecordBytesMax];
+  std::size_t filled = 0;
+  for (const iovec& part : parts) {
+    const std::string_view bytes = ViewOf(part);
+    if (filled + bytes.size() > sizeof(record)) session->Write({record, std::exchange(filled, 0)});
+    if (bytes.size() >= sizeof(record)) {
+      session->Write(bytes);
+    } else {
+      filled += bytes.copy(record + filled, bytes.size());
+    }
+  }
+  session->Write({record, filled});
 }
 
 }  // namespace
@@ -143,19 +162,13 @@ std::size_t Connection::Decrypt(std::span<char> room, ErrorCode* error) {
 }
 
 bool Connection::EncryptNext() {
-  std::size_t left = kPieceBytes;
-  while (left > 0 && io_->next_chunk < chunks_.size()) {
-    const std::string_view piece = chunks_[io_->next_chunk].view().substr(io_->next_byte, left);
-    io_->tls->Write(piece);
-    left -= piece.size();
-    io_->next_byte += piece.size();
-    if (io_->next_byte < chunks_[io_->next_chunk].view().size()) continue;
-    ++io_->next_chunk;
-    io_->next_byte = 0;
-  }
-  if (left == kPieceBytes) return false;
+  if (io_->unencrypted.empty()) return false;
+  io_->unencrypted.WriteFront(kPieceBytes, [this](std::span<const iovec> parts) {
+    Encrypt(parts, io_->tls.get());
+    return static_cast<ssize_t>(TotalBytes(parts));
+  });
   io_->tls->TakeOutgoing(&io_->encrypted);
-  write_buffers_ = {asio::buffer(io_->encrypted)};
+  unsent_.Add(io_->encrypted);
   return true;
 }
 

@@ -17,15 +17,8 @@ namespace {
 constexpr Duration kLookPause = std::chrono::milliseconds(50);
 constexpr Duration kHeartbeatsLookPause = 5 * kLookPause;
 
-/// A buffer sequence that is cheap to copy, as asio does.
-struct BufferList {
-  using value_type = asio::const_buffer;
-  using const_iterator = const asio::const_buffer*;
-  [[nodiscard]] const_iterator begin() const { return first; }
-  [[nodiscard]] const_iterator end() const { return last; }
-  const_iterator first;
-  const_iterator last;
-};
+/// Of one system call. An encrypted piece is a little longer than a piece.
+constexpr std::size_t kSendBytesMax = 2 * kPieceBytes;
 
 }  // namespace
 
@@ -105,36 +98,27 @@ void Connection::StartWrite() {
     }
     writer_awake_ = true;
   }
-  write_buffers_.clear();
-  if (io_->tls != nullptr) {
-    io_->next_chunk = io_->next_byte = 0;
-    EncryptNext();
-  } else {
-    for (const Chunk& chunk : chunks_) {
-      write_buffers_.emplace_back(chunk.view().data(), chunk.view().size());
-    }
+  IoVector& plain = io_->tls == nullptr ? unsent_ : io_->unencrypted;
+  for (const ByteRope& chunk : chunks_) {
+    chunk.ForEachView([&plain](std::string_view view) { plain.Add(view); });
   }
+  EncryptNext();
   Write();
 }
 
-// Most writes are small, and the socket has room: they need no completion, and so no further turn.
-bool Connection::WriteAtOnce() {
-  // With TLS, a piece that is shorter than that is the last one.
-  if (write_buffers_.size() != 1 || write_buffers_.front().size() >= kPieceBytes) return false;
-  asio::const_buffer& buffer = write_buffers_.front();
-  const ssize_t sent = ::send(io_->socket.native_handle(), buffer.data(), buffer.size(),
-                              MSG_DONTWAIT | MSG_NOSIGNAL);
-  if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-    // A socket tells its error once. The handler must not hear it inside this call.
-    const ErrorCode error(errno, boost::system::system_category());
+void Connection::Write() {
+  WatchProgress();
+  const bool is_short = unsent_.bytes() < kPieceBytes && io_->unencrypted.empty();
+  const ErrorCode sent = SendPiece();
+  if (sent || !is_short || !unsent_.empty()) {
     writing_ = true;
-    loop_->Post([self = shared_from_this(), error] { self->OnWritten(error, 0); });
-    return true;
+    if (options_.stuck_max > Duration::zero()) {
+      written_at_ = loop_->Now();
+      WatchStuck();
+    }
+    return WriteLater(sent);
   }
-  if (sent <= 0) return false;
-  CountWritten(static_cast<std::size_t>(sent));
-  buffer += static_cast<std::size_t>(sent);
-  if (buffer.size() > 0) return false;
+  // Most writes are short, and the socket has room: they need no further turn.
   const std::lock_guard lock(mutex_);
   outbox_.MarkWritten();
   writer_awake_ = false;
@@ -144,48 +128,58 @@ bool Connection::WriteAtOnce() {
     outbox_.Take(&chunks_);  // Frees what was written: no budget counts it any more.
     TrimWriter();
   }
-  return true;
+}
+
+// Not asio::async_write: it gives the kernel only 16 parts at a time.
+ErrorCode Connection::SendPiece() {
+  // A TLS session that has failed encrypts nothing.
+  if (unsent_.empty()) return make_error_code(boost::system::errc::protocol_error);
+  ErrorCode error;
+  unsent_.WriteFront(kSendBytesMax, [this, &error](std::span<const iovec> parts) {
+    msghdr message{};
+    message.msg_iov = const_cast<iovec*>(parts.data());  // They are only read.
+    message.msg_iovlen = parts.size();
+    const ssize_t sent =
+        ::sendmsg(io_->socket.native_handle(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent < 0 && errno != EINTR) error = {errno, boost::system::system_category()};
+    if (sent < 0) return sent;
+    const auto bytes = static_cast<std::size_t>(sent);
+    if (bytes < TotalBytes(parts)) error = asio::error::would_block;
+    if (writing_) written_at_ = loop_->Now();
+    if (options_.traffic != nullptr) {
+      options_.traffic->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
+    }
+    return sent;
+  });
+  return error;
+}
+
+void Connection::WriteLater(ErrorCode sent) {
+  auto go_on = [self = shared_from_this()](ErrorCode error) { self->OnWritable(error); };
+  if (sent == asio::error::would_block) {
+    return io_->socket.async_wait(Tcp::socket::wait_write, std::move(go_on));
+  }
+  // A socket tells its error once. The handler must not hear it inside this call.
+  loop_->Post([go_on = std::move(go_on), sent] { go_on(sent); });
+}
+
+void Connection::OnWritable(ErrorCode error) {
+  if (error || unsent_.empty()) return OnWritten(error);
+  YieldProcessor();
+  WriteLater(SendPiece());
 }
 
 void Connection::TrimWriter() {
   if (!IsInCrowd()) return;
   outbox_.Trim();
   FreeIfLarge(&chunks_);
-  FreeIfLarge(&write_buffers_);
+  FreeIfLarge(&unsent_);
+  FreeIfLarge(&io_->unencrypted);
   FreeIfLarge(&io_->encrypted);
 }
 
-void Connection::CountWritten(std::size_t bytes) const {
-  if (options_.traffic == nullptr) return;
-  options_.traffic->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
-}
-
-void Connection::Write() {
-  WatchProgress();
-  if (WriteAtOnce()) return;
-  writing_ = true;
-  if (options_.stuck_max > Duration::zero()) {
-    written_at_ = loop_->Now();
-    WatchStuck();
-  }
-  const BufferList buffers{write_buffers_.data(), write_buffers_.data() + write_buffers_.size()};
-  asio::async_write(
-      io_->socket, buffers,
-      [this, written = std::size_t{0}](ErrorCode error, std::size_t n) mutable -> std::size_t {
-        if (error) return 0;
-        // Called once more before the first byte: that is no progress.
-        if (n != std::exchange(written, n)) {
-          written_at_ = loop_->Now();
-          YieldProcessor();
-        }
-        return 2 * kPieceBytes;  // An encrypted piece is a little longer.
-      },
-      [self = shared_from_this()](ErrorCode error, std::size_t n) { self->OnWritten(error, n); });
-}
-
-void Connection::OnWritten(ErrorCode error, std::size_t bytes) {
+void Connection::OnWritten(ErrorCode error) {
   writing_ = false;
-  CountWritten(bytes);
   if (error) {
     if (closed()) {
       ShutSocket();
@@ -195,7 +189,7 @@ void Connection::OnWritten(ErrorCode error, std::size_t bytes) {
     LetGo();
     return;
   }
-  if (io_->tls != nullptr && io_->socket.is_open() && EncryptNext()) {
+  if (io_->socket.is_open() && EncryptNext()) {
     YieldProcessor();
     return Write();
   }

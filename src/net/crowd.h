@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/io_vector.h"
+
 namespace ringfort::net {
 
 /// With more clients' connections than these, each one frees what it has used. So no more than
@@ -24,6 +26,9 @@ template <typename Buffer>
 void FreeIfLarge(Buffer* buffer) {
   if (buffer->capacity() * sizeof(typename Buffer::value_type) <= kSmallBufferBytes) return;
   Buffer().swap(*buffer);
+}
+inline void FreeIfLarge(IoVector* parts) {
+  if (parts->capacity_bytes() > kSmallBufferBytes) *parts = {};
 }
 
 }  // namespace ringfort::net

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/pieces.h"
 #include "net/crowd.h"
@@ -20,7 +21,7 @@ constexpr std::size_t kGrowthMax = 4;
 /// What a reader of this thread has given up last. The readers of a crowd use it in turn: the
 /// allocator takes a lock for a block of that size.
 struct SpareBuffer {
-  std::shared_ptr<char[]> buffer;
+  std::unique_ptr<char[]> buffer;
   std::size_t capacity = 0;
 
   static SpareBuffer& OfThread() {
@@ -29,10 +30,9 @@ struct SpareBuffer {
   }
 };
 
-std::shared_ptr<char[]> NewBuffer(std::size_t capacity) {
+std::unique_ptr<char[]> NewBuffer(std::size_t capacity) {
   SpareBuffer& spare = SpareBuffer::OfThread();
   if (spare.capacity == capacity) return std::exchange(spare, {}).buffer;
-  // Not in one block with its count: that would take the next of the allocator's sizes.
   return std::make_unique_for_overwrite<char[]>(capacity);
 }
 
@@ -66,15 +66,9 @@ std::size_t FrameReader::GrownBytes() const {
   return bytes;
 }
 
-SharedBytes FrameReader::Share(std::string_view part) const {
-  const bool is_given_up = begin_ == end_ && capacity_ > kept_bytes_;  // By the next Room.
-  return is_given_up && part.size() > capacity_ / 2 ? SharedBytes(buffer_, part)
-                                                    : SharedBytes(part);
-}
-
 bool FrameReader::Reallocate(std::size_t bytes) {
   if (!memory_.Cover(bytes - buffer_bytes_)) return false;
-  std::shared_ptr<char[]> larger = NewBuffer(bytes);
+  std::unique_ptr<char[]> larger = NewBuffer(bytes);
   CopyInPieces({buffer_.get() + begin_, end_ - begin_}, larger.get());
   buffer_ = std::move(larger);
   capacity_ = bytes;
@@ -125,7 +119,7 @@ bool FrameReader::TakeRestOf(const FrameReader& other) {
 bool FrameReader::Trim() {
   FreeIfLarge(&frames_);
   if (begin_ != end_) return false;
-  RF_CHECK(capacity_ <= kept_bytes_);  // So nobody shares it.
+  RF_CHECK(capacity_ <= kept_bytes_);
   SpareBuffer::OfThread() = {std::move(buffer_), std::exchange(capacity_, 0)};
   return true;
 }

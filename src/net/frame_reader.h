@@ -5,11 +5,9 @@
 #include <cstdint>
 #include <memory>
 #include <span>
-#include <string_view>
 #include <vector>
 
 #include "base/byte_budget.h"
-#include "base/bytes.h"
 #include "ringfort/status.h"
 #include "wire/frame.h"
 
@@ -32,9 +30,6 @@ class FrameReader {
   Status Cut(std::size_t frames_max, std::size_t frame_bytes_max);
   /// Their payloads are good until the next call of Room.
   [[nodiscard]] std::span<const wire::Frame> frames() const { return frames_; }
-  /// A part of one of those payloads, to be kept. It is not copied where it fills more than half of
-  /// a buffer that is not used again.
-  [[nodiscard]] SharedBytes Share(std::string_view part) const;
 
   /// The frame for which there is no memory is thrown away as it comes. Returns the id of its
   /// request.
@@ -67,7 +62,7 @@ class FrameReader {
   std::size_t kept_bytes_;
   BudgetShare memory_;
   /// Read and not yet cut: buffer_[begin_, end_).
-  std::shared_ptr<char[]> buffer_;
+  std::unique_ptr<char[]> buffer_;
   std::size_t capacity_ = 0;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;

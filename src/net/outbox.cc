@@ -4,7 +4,6 @@
 #include <google/protobuf/message_lite.h>
 
 #include <algorithm>
-#include <type_traits>
 #include <utility>
 
 #include "net/crowd.h"
@@ -15,7 +14,7 @@ namespace {
 
 /// A chunk that has so much is closed: growing one string further would copy more than it saves.
 constexpr std::size_t kChunkBytes = std::size_t{32} << 10;
-/// A payload from here on is worth a string of its own.
+/// A payload with so many bytes of its own is worth a chunk.
 constexpr std::size_t kOwnStringBytes = std::size_t{16} << 10;
 /// A frame from here on is not encoded into a chunk, whose string would first fill the room with
 /// zeros.
@@ -36,13 +35,13 @@ bool Outbox::IsFull(std::size_t bytes) {
   return false;
 }
 
-std::string* Outbox::OpenChunk() {
-  if (!open_ || waiting_.back().own.size() >= kChunkBytes) {
-    waiting_.push_back({std::move(spare_), {}});
+ByteRope& Outbox::OpenChunk() {
+  if (!open_ || waiting_.back().own().size() >= kChunkBytes) {
+    waiting_.emplace_back(std::move(spare_));
     spare_.clear();
     open_ = true;
   }
-  return &waiting_.back().own;
+  return waiting_.back();
 }
 
 Sent Outbox::Append(wire::FrameType type, std::uint64_t request_id,
@@ -103,7 +102,7 @@ void Outbox::Release() {
 
 Sent Outbox::AppendFrame(wire::FrameType type, std::uint64_t request_id,
                          const google::protobuf::MessageLite& message) {
-  std::string* chunk = OpenChunk();
+  std::string* chunk = &OpenChunk().own();
   const std::size_t before = chunk->size();
   if (!wire::AppendFrame(chunk, type, request_id, message)) return Sent::kTooLarge;
   appended_bytes_ += chunk->size() - before;
@@ -118,26 +117,16 @@ Sent Outbox::Append(wire::FrameType type, std::uint64_t request_id, ByteRope pay
 }
 
 Sent Outbox::AppendFrame(wire::FrameType type, std::uint64_t request_id, ByteRope payload) {
-  const std::size_t bytes = payload.size();
-  appended_bytes_ += wire::kFrameHeaderBytes + bytes;
-  std::string* chunk = OpenChunk();
-  if (bytes < kOwnStringBytes) {
-    wire::AppendFrame(chunk, type, request_id, std::move(payload).Join());
-    return Sent::kQueued;
+  appended_bytes_ += wire::kFrameHeaderBytes + payload.size();
+  ByteRope& chunk = OpenChunk();
+  if (payload.shares()) {
+    wire::AppendFrameHeader(&chunk.own(), type, request_id, payload.views());
+  } else {
+    const std::string_view whole = payload.own();
+    wire::AppendFrameHeader(&chunk.own(), type, request_id, {&whole, 1});
   }
-  wire::AppendFrameHeader(chunk, type, request_id, payload.views());
-  std::move(payload).TakeApart([this](auto piece) {
-    if constexpr (std::is_same_v<decltype(piece), std::string>) {
-      if (piece.size() < kOwnStringBytes) {
-        if (!piece.empty()) OpenChunk()->append(piece);
-        return;
-      }
-      waiting_.emplace_back().own.swap(piece);
-    } else {
-      waiting_.push_back({{}, std::move(piece)});
-    }
-    open_ = false;
-  });
+  open_ = payload.own().size() < kOwnStringBytes;
+  open_ ? chunk.Append(std::move(payload)) : waiting_.push_back(std::move(payload));
   return Sent::kQueued;
 }
 
@@ -147,7 +136,7 @@ Sent Outbox::AppendPoint(wire::FrameType type, std::uint64_t request_id, const M
   if (bytes > limits::kFrameMax) return Sent::kTooLarge;
   if (IsFull(bytes)) return Sent::kFull;
   if (bytes >= kLargeFrameBytes) return AppendFrame(type, request_id, wire::EncodePayload(message));
-  wire::AppendPointFrame(OpenChunk(), request_id, message);
+  wire::AppendPointFrame(&OpenChunk().own(), request_id, message);
   appended_bytes_ += bytes;
   return Sent::kQueued;
 }
@@ -162,13 +151,14 @@ Sent Outbox::Append(std::uint64_t request_id, const wire::GotEntry& got) {
 
 Sent Outbox::AppendEncoded(std::string_view frames) {
   if (IsFull(frames.size())) return Sent::kFull;
-  OpenChunk()->append(frames);
+  OpenChunk().own().append(frames);
   appended_bytes_ += frames.size();
   return Sent::kQueued;
 }
 
-bool Outbox::Take(std::vector<Chunk>* chunks) {
-  for (auto& [written, shared] : *chunks) {
+bool Outbox::Take(std::vector<ByteRope>* chunks) {
+  for (ByteRope& chunk : *chunks) {
+    std::string& written = chunk.own();
     if (written.capacity() > spare_.capacity() && written.capacity() <= kSpareBytesMax) {
       spare_ = std::move(written);
       spare_.clear();

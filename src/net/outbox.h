@@ -22,16 +22,6 @@ enum class Sent : std::uint8_t {
   kClosed,    ///< The connection is closed; nothing was queued.
 };
 
-/// Bytes to be written: an outbox's own, or shared ones.
-struct Chunk {
-  std::string own;
-  SharedBytes shared;
-
-  [[nodiscard]] std::string_view view() const {
-    return shared.size() > 0 ? shared.view() : std::string_view(own);
-  }
-};
-
 /// How much may wait in an outbox.
 struct OutboxBound {
   /// A frame is taken while fewer bytes wait.
@@ -47,8 +37,8 @@ struct OutboxBound {
   static constexpr std::size_t kAlwaysBytes = std::size_t{256} << 10;
 };
 
-/// Small frames share a chunk; a large payload travels in its own string, uncopied. Holds what
-/// its bound allows, and one frame more. Not thread-safe.
+/// Small frames share a chunk; a large payload is a chunk by itself. What a rope shares is never
+/// copied. Holds what its bound allows, and one frame more. Not thread-safe.
 class Outbox {
  public:
   /// `memory` may be null: what waits takes of it.
@@ -73,7 +63,7 @@ class Outbox {
 
   /// Gives what waits to a writer, and takes back the chunks that it wrote before, whose memory is
   /// used again. False, and `chunks` empty, when nothing waits.
-  bool Take(std::vector<Chunk>* chunks);
+  bool Take(std::vector<ByteRope>* chunks);
   /// All that was taken is written: it waits no more.
   void MarkWritten();
   /// Frees the memory that it keeps for the next frames, but for a little.
@@ -105,13 +95,13 @@ class Outbox {
                    const google::protobuf::MessageLite& message);
   Sent AppendFrame(wire::FrameType type, std::uint64_t request_id, ByteRope payload);
   /// The chunk that small frames go to.
-  std::string* OpenChunk();
+  ByteRope& OpenChunk();
 
   std::size_t bytes_max_;
   BudgetShare pooled_;
   BudgetShare memory_;
   BudgetShare reserved_;
-  std::vector<Chunk> waiting_;
+  std::vector<ByteRope> waiting_;
   /// Whether the last of waiting_ takes small frames.
   bool open_ = false;
   /// An empty string with memory of a chunk's size, or with none.

@@ -133,7 +133,7 @@ Status StateMachine::Change(LogIndex index, const wire::Operation& operation, Ba
   const std::string_view own = puts ? std::string_view() : value;
   batch->mutations.push_back({Kind::kPut, std::move(key),
                               storage::EncodeValue(index, own, expires_at),
-                              value.substr(own.size())});
+                              value.substr(own.size()), puts ? batch->entry : nullptr});
   return {};
 }
 
@@ -254,10 +254,11 @@ Result<std::optional<std::string>> StateMachine::RawValueOf(const std::string& r
   std::optional<std::string> stored;
   storage::ReadDepth depth = batch->depth;
   if (++batch->reads <= kPageCacheReadsMax) depth = std::max(depth, storage::ReadDepth::kPageCache);
-  const Result<bool> found = data_->Read(raw_key, depth, [&](std::string_view value) {
-    batch->read_bytes += value.size();
-    if (!is_too_much()) stored = value;
-  });
+  const Result<bool> found =
+      data_->Read(raw_key, depth, [&](std::string_view value, std::string_view rest) {
+        batch->read_bytes += value.size() + rest.size();
+        if (!is_too_much()) stored = Concatenate(value, rest);
+      });
   if (!found.ok()) return found.status();
   if (!*found) return stored;
   if (!stored) return TooMuchForALoop();

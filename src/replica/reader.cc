@@ -149,8 +149,9 @@ Result<storage::Value> DecodeValueOf(std::string_view raw_key, std::string_view 
 Status ReadEntry(const storage::ShardData& data, std::string_view raw_key, storage::ReadDepth depth,
                  ReadTime* time, const wire::TakeEntry& take) {
   Status decoded;
-  const auto decode = [&](std::string_view raw_value) {
-    const Result<storage::Value> value = DecodeValueOf(raw_key, raw_value);
+  const auto decode = [&](std::string_view raw_value, std::string_view rest) {
+    Result<storage::Value> value = DecodeValueOf(raw_key, raw_value);
+    if (value.ok() && !rest.empty()) value->user = rest;  // A put borrows all the user's bytes.
     if (value.ok()) return take(IsThere(*value, time) ? GotOf(*value, *time) : wire::GotEntry());
     decoded = value.status();
   };

@@ -136,6 +136,7 @@ Result<std::vector<AppliedEntry>> StateMachine::Apply(std::span<const raft::Entr
   batch.mutations.reserve(entries.size());
   for (const raft::Entry& entry : entries) {
     const std::size_t work_before = batch.read_bytes + batch.touched_bytes;
+    batch.entry = &entry.data;
     auto outcome = ApplyEntry(entry, &batch);
     if (!outcome.ok()) {
       sessions_.Discard();

@@ -91,7 +91,8 @@ class StateMachine final : private storage::MemoryState {
     /// By all entries so far, whether they were taken back or not.
     std::size_t deleted_ranges = 0;
     storage::ReadDepth depth = storage::ReadDepth::kMemory;
-    /// Of the entry that is being applied: AppliedEntry::previous.
+    /// Of the entry that is being applied: its data, and AppliedEntry::previous.
+    const SharedBytes* entry = nullptr;
     std::vector<proto::Entry> previous;
     /// Its last entry so far is a Verify.
     bool verifies = false;

@@ -114,7 +114,7 @@ void Replica::Put(const wire::PointRequest& point, const WriteTimes& times, Mono
   SetWrite(wire::WriteOf(point), host_->feature_level(), &command);
   load_.CountWrite(command.write);
   const std::optional<LogIndex> index =
-      raft_.Propose(times.proposed, {wire::EncodeCommand(command)});
+      raft_.Propose(times.proposed, {wire::EncodeCommand(command, point.put->draft)});
   RF_CHECK(index.has_value());
   writes_.OnProposed({.index = *index,
                       .bytes = *bytes,

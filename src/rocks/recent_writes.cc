@@ -2,8 +2,7 @@
 
 #include <algorithm>
 #include <string>
-
-#include "base/bytes.h"
+#include <utility>
 
 namespace ringfort::rocks {
 namespace {
@@ -11,29 +10,53 @@ namespace {
 /// What a row takes beside its key and value, with its place in the index.
 constexpr std::size_t kRowBytes = sizeof(RecentWrites::Row) + 48;
 
+bool StaysWithLender(const storage::Mutation& mutation) {
+  return mutation.lender != nullptr && mutation.borrowed.size() >= kSharedBytesMin;
+}
+
+std::string_view CopiedOfBorrowed(const storage::Mutation& mutation) {
+  return StaysWithLender(mutation) ? std::string_view() : mutation.borrowed;
+}
+
+std::size_t CopiedBytes(const storage::Mutation& mutation) {
+  return mutation.key.size() + mutation.value.size() + CopiedOfBorrowed(mutation).size();
+}
+
+/// Calls `visit(const SharedBytes&)` once for the mutations of a lender that follow each other.
+void ForEachKeptLender(const std::vector<storage::Mutation>& mutations, const auto& visit) {
+  const SharedBytes* last = nullptr;
+  for (const storage::Mutation& one : mutations) {
+    if (StaysWithLender(one) && std::exchange(last, one.lender) != one.lender) visit(*one.lender);
+  }
+}
+
 }  // namespace
 
 std::size_t RecentWrites::BytesOf(const std::vector<storage::Mutation>& mutations) {
   std::size_t bytes = 0;
-  for (const storage::Mutation& one : mutations) {
-    bytes += kRowBytes + one.key.size() + one.value_bytes();
-  }
+  for (const storage::Mutation& one : mutations) bytes += kRowBytes + CopiedBytes(one);
+  // All of it: one value may keep an entry that is far larger.
+  ForEachKeptLender(mutations, [&bytes](const SharedBytes& lender) { bytes += lender.size(); });
   return bytes;
 }
 
 void RecentWrites::Add(const std::vector<storage::Mutation>& mutations) {
   if (held_ == nullptr) held_ = std::make_unique<Held>();
   for (const storage::Mutation& one : mutations) {
-    char* const key =
-        static_cast<char*>(held_->memory.allocate(one.key.size() + one.value_bytes(), 1));
+    char* const key = static_cast<char*>(held_->memory.allocate(CopiedBytes(one), 1));
     Row& row = held_->rows.emplace_back();
     row.key = {key, one.key.copy(key, one.key.size())};
-    if (one.kind != storage::Mutation::Kind::kPut) continue;
+    row.is_put = one.kind == storage::Mutation::Kind::kPut;
+    if (!row.is_put) continue;
     char* const value = key + one.key.size();
+    const std::string_view copied = CopiedOfBorrowed(one);
     one.value.copy(value, one.value.size());
-    one.borrowed.copy(value + one.value.size(), one.borrowed.size());
-    row.value.emplace(value, one.value_bytes());
+    copied.copy(value + one.value.size(), copied.size());
+    row.copied_bytes = static_cast<std::uint32_t>(one.value.size() + copied.size());
+    row.lent = one.borrowed.data();
+    row.lent_bytes = static_cast<std::uint32_t>(one.borrowed.size() - copied.size());
   }
+  ForEachKeptLender(mutations, [this](const SharedBytes& one) { held_->lenders.push_back(one); });
   held_->bytes += BytesOf(mutations);
   if (held_->is_replayed) Index();
 }
@@ -67,10 +90,11 @@ std::vector<storage::Mutation> RecentWrites::NextPiece(Amount enough) {
   piece.reserve(end - held_->written);
   for (std::size_t i = held_->written, taken = 0; i < end && taken < enough.bytes; ++i) {
     const Row& row = *held_->sorted[i];
-    piece.push_back({.kind = row.value ? Kind::kPut : Kind::kDelete,
+    const bool is_whole = row.rest().empty();
+    piece.push_back({.kind = row.is_put ? Kind::kPut : Kind::kDelete,
                      .key = std::string(row.key),
-                     .value = {},
-                     .borrowed = row.value.value_or("")});
+                     .value = is_whole ? std::string() : std::string(row.value()),
+                     .borrowed = is_whole ? row.value() : row.rest()});
     taken += kRowBytes + row.key.size() + piece.back().value_bytes();
   }
   return piece;

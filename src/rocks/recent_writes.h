@@ -3,28 +3,37 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <memory_resource>
-#include <optional>
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/hash.h"
 #include "storage/shard_store.h"
 
 namespace ringfort::rocks {
 
-/// Puts and deletes of one replica, in the order in which they came. To add one is to copy it: they
-/// are sorted only when they leave, and indexed only when somebody reads. An empty one has no
-/// memory. Not thread-safe; but Find may be called beside the const functions, NextPiece and
-/// MarkWritten.
+/// Puts and deletes of one replica, in the order in which they came. To add one is to copy it; but
+/// from kSharedBytesMin on, what it has borrowed stays with its lender, which is kept. They are
+/// sorted only when they leave, and indexed only when somebody reads. An empty one has no memory.
+/// Not thread-safe; but Find may be called beside the const functions, NextPiece and MarkWritten.
 class RecentWrites {
  public:
   /// Its bytes are good as long as the list is.
   struct Row {
     std::string_view key;
-    /// None: deleted.
-    std::optional<std::string_view> value;
+    const char* lent = nullptr;
+    std::uint32_t lent_bytes = 0;
+    /// They lie behind the key.
+    std::uint32_t copied_bytes = 0;
+    /// Else the key is deleted.
+    bool is_put = false;
+
+    /// As ShardData::TakeValue has them.
+    [[nodiscard]] std::string_view value() const { return {key.data() + key.size(), copied_bytes}; }
+    [[nodiscard]] std::string_view rest() const { return {lent, lent_bytes}; }
   };
 
   struct Amount {
@@ -33,7 +42,7 @@ class RecentWrites {
     std::size_t bytes;
   };
 
-  /// What these add to bytes(), which is what they take with their index.
+  /// What these add to bytes(), which is what they take with their index and their lenders.
   static std::size_t BytesOf(const std::vector<storage::Mutation>& mutations);
 
   /// None of them deletes a range. Not after NextPiece.
@@ -64,6 +73,7 @@ class RecentWrites {
   struct Held {
     std::pmr::monotonic_buffer_resource memory;
     std::vector<Row> rows;
+    std::vector<SharedBytes> lenders;
     std::size_t bytes = 0;
     /// Of the first `indexed` rows: where each key stands last.
     boost::unordered_flat_map<std::string_view, std::size_t, SecretHash> newest;

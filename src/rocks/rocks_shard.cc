@@ -34,10 +34,10 @@ constexpr std::size_t kMemtableOverhead = 48;
 /// it all the same, as it does a small put.
 constexpr std::uint64_t kNoChangeBytes = 160;
 
-/// A longer value costs more to copy than to insert.
+/// A list of longer values has too few rows to gain by their order.
 constexpr std::size_t kRecentValueBytes = std::size_t{8} << 10;
-/// But the rows before it would have to be drained at once. To copy so much more is cheaper than
-/// that, for each of them (decision 0090).
+/// But the rows before such a value would have to be drained at once. So it may have that much more
+/// for each of them (decision 0090).
 constexpr std::size_t kRecentValueBytesPerRow = 1024;
 
 /// What is drained at a time. Other writers wait for that.
@@ -373,7 +373,7 @@ void RocksShard::Add(const std::vector<Mutation>& mutations, bool overfills) {
   if (wakes) place_.drainer->Wake(this);
 }
 
-bool RocksShard::IsWorthCopying(const Mutation& mutation) const {
+bool RocksShard::IsWorthWaiting(const Mutation& mutation) const {
   const std::size_t bytes = mutation.value_bytes();
   if (bytes <= kRecentValueBytes) return true;
   // A get copies the value with mutex_, and would yield between two pieces.
@@ -390,7 +390,7 @@ Status RocksShard::Store(const std::vector<Mutation>& mutations, bool may_wait) 
   const bool overfills = !fits && may_wait && MayOverfill();
   const bool are_small =
       (bytes <= full || overfills) && !has_ranges &&
-      std::ranges::all_of(mutations, [this](const Mutation& one) { return IsWorthCopying(one); });
+      std::ranges::all_of(mutations, [this](const Mutation& one) { return IsWorthWaiting(one); });
   const bool have_room =
       are_small && (overfills || (BoundedBytes() + bytes <= most && (fits || TryHandOver())));
   if (!have_room) {

@@ -202,8 +202,8 @@ class RocksShard final : public storage::ShardData,
   /// The same changes, by DeleteFew where that is possible (decision 0028).
   [[nodiscard]] std::vector<storage::Mutation> WithoutSmallRanges(
       const std::vector<storage::Mutation>& mutations) const;
-  /// To recent_, by the size of its value.
-  [[nodiscard]] bool IsWorthCopying(const storage::Mutation& mutation) const;
+  /// In recent_, by the size of its value.
+  [[nodiscard]] bool IsWorthWaiting(const storage::Mutation& mutation) const;
   /// To recent_.
   void Add(const std::vector<storage::Mutation>& mutations, bool overfills);
   /// Into recent_ where they fit, else behind it into RocksDB.

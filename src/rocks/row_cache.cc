@@ -58,7 +58,7 @@ bool RowCache::Find(std::string_view key, const storage::ShardData::TakeValue& t
   if (!used_.load(std::memory_order_relaxed) || key.size() > kKeyBytesMax) return false;
   rocksdb::Cache::Handle* const handle = cache_->Lookup(CacheKey(id_, key).slice());
   if (handle == nullptr) return false;
-  take(*static_cast<const std::string*>(cache_->Value(handle)));
+  take(*static_cast<const std::string*>(cache_->Value(handle)), {});
   cache_->Release(handle);
   return true;
 }

@@ -160,8 +160,8 @@ Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeV
     const RecentWrites::Row* recent = recent_.Find(key);
     if (recent == nullptr) recent = sealed_.Find(key);
     if (recent != nullptr) {
-      if (recent->value) take(*recent->value);
-      return recent->value.has_value();
+      if (recent->is_put) take(recent->value(), recent->rest());
+      return recent->is_put;
     }
   }
   if (rows_.Find(key, take)) return true;
@@ -172,7 +172,7 @@ Result<bool> RocksShard::Read(std::string_view key, ReadDepth depth, const TakeV
   if (!read.ok()) return ReadStatus(read, "read from " + place_.family->GetName());
   const std::string_view value(slice.data(), slice.size());
   rows_.Offer(key, value, moment);
-  take(value);
+  take(value, {});
   return true;
 }
 

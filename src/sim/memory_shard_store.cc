@@ -89,7 +89,7 @@ class MemoryShardData : public storage::ShardData {
     if (rot_.Has(key)) return Rot::Unreadable();
     const auto found = now_.map.find(key);
     if (found == now_.map.end()) return false;
-    take(found->second);
+    take(found->second, {});
     return true;
   }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "ringfort/status.h"
 #include "storage/log_store.h"
@@ -37,15 +38,12 @@ struct Mutation {
   /// Of a put: its value goes on with these bytes, which are somebody else's. Who is given the
   /// mutation reads them only during that call.
   std::string_view borrowed = {};
+  /// What they lie in, for who wants them for longer without a copy. May be null.
+  const SharedBytes* lender = nullptr;
 
   /// Both parts together.
   [[nodiscard]] std::size_t value_bytes() const { return value.size() + borrowed.size(); }
-  [[nodiscard]] std::string WholeValue() const {
-    std::string whole;
-    whole.reserve(value_bytes());
-    whole.append(value).append(borrowed);
-    return whole;
-  }
+  [[nodiscard]] std::string WholeValue() const { return Concatenate(value, borrowed); }
 };
 
 /// How far a read may go for its bytes, from the nearest on.
@@ -126,8 +124,9 @@ class ShardData {
  public:
   virtual ~ShardData() = default;
 
-  /// The value is good inside the call, which must not use these data: it may hold their lock.
-  using TakeValue = std::function<void(std::string_view value)>;
+  /// The value is good inside the call, which must not use these data: it may hold their lock. It
+  /// goes on with `rest`, which is empty, or all that its mutation has borrowed from a lender.
+  using TakeValue = std::function<void(std::string_view value, std::string_view rest)>;
   /// Shows the value where it lies. False, and no call, when the key is absent. kUnavailable: not
   /// in memory, or an empty value, which RocksDB cannot tell from that (never at depth kDisk).
   [[nodiscard]] virtual Result<bool> Read(std::string_view key, ReadDepth depth,
@@ -136,7 +135,10 @@ class ShardData {
   [[nodiscard]] Result<std::optional<std::string>> Get(std::string_view key,
                                                        ReadDepth depth) const {
     std::optional<std::string> copy;
-    const Result<bool> found = Read(key, depth, [&copy](std::string_view value) { copy = value; });
+    const Result<bool> found =
+        Read(key, depth, [&copy](std::string_view value, std::string_view rest) {
+          copy = Concatenate(value, rest);
+        });
     if (!found.ok()) return found.status();
     return copy;
   }

@@ -1,13 +1,16 @@
 #include "wal/batch_builder.h"
 
+#include <algorithm>
+
+#include "base/bytes.h"
+
 namespace ringfort::wal {
 namespace {
 
-/// Below this, a copy costs less than the further system calls (decision 0061).
-constexpr std::size_t kInPlaceBytesMin = std::size_t{256} << 10;
+constexpr char kZeros[4096] = {};
 
 bool StaysInPlace(const Record& record) {
-  return record.type == RecordType::kEntry && record.payload.size() >= kInPlaceBytesMin;
+  return record.type == RecordType::kEntry && record.payload.size() >= kSharedBytesMin;
 }
 
 }  // namespace
@@ -17,7 +20,7 @@ void BatchBuilder::Start(std::uint64_t seed) {
   size_bytes_ = kBatchHeaderBytes;
   seed_ = seed;
   records_.clear();
-  parts_.clear();
+  body_.clear();
 }
 
 void BatchBuilder::Add(const Record& record) {
@@ -30,15 +33,14 @@ void BatchBuilder::Add(const Record& record) {
   size_bytes_ += record.stored_bytes();
 }
 
-std::span<const std::string_view> BatchBuilder::Seal(BatchHeader header, std::size_t zeros) {
-  bytes_.append(zeros, '\0');
+IoVector* BatchBuilder::Seal(BatchHeader header, std::size_t zeros) {
   const char* part = bytes_.data() + kBatchHeaderBytes;
   const char* next = part;
   for (Record& record : records_) {
     const char* const payload = next + kRecordHeaderBytes;
     if (StaysInPlace(record)) {
-      parts_.emplace_back(part, payload);
-      parts_.push_back(record.payload);
+      body_.emplace_back(part, payload);
+      body_.push_back(record.payload);
       part = payload;
       next += record.stored_bytes() - record.payload.size();
     } else {
@@ -46,13 +48,16 @@ std::span<const std::string_view> BatchBuilder::Seal(BatchHeader header, std::si
       next += record.stored_bytes();
     }
   }
-  parts_.emplace_back(part, next);
+  body_.emplace_back(part, next);
   header.records = static_cast<std::uint32_t>(records_.size());
-  SealBatch(header, seed_, parts_, bytes_.data());
-  // So far they were the body alone.
-  parts_.back() = {part, next + zeros};
-  parts_.front() = {bytes_.data(), kBatchHeaderBytes + parts_.front().size()};
-  return parts_;
+  SealBatch(header, seed_, body_, bytes_.data());
+  body_.front() = {bytes_.data(), kBatchHeaderBytes + body_.front().size()};
+  for (const std::string_view bytes : body_) unwritten_.Add(bytes);
+  for (std::size_t some = 0; zeros > 0; zeros -= some) {
+    some = std::min(zeros, sizeof(kZeros));
+    unwritten_.Add({kZeros, some});
+  }
+  return &unwritten_;
 }
 
 }  // namespace ringfort::wal

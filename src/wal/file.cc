@@ -45,8 +45,8 @@ ssize_t Disk::Pread(int fd, char* bytes, std::size_t count, off_t offset) {
   return ::pread(fd, bytes, count, offset);
 }
 
-ssize_t Disk::Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) {
-  return ::pwrite(fd, bytes, count, offset);
+ssize_t Disk::Pwritev(int fd, std::span<const iovec> parts, off_t offset) {
+  return ::pwritev(fd, parts.data(), static_cast<int>(parts.size()), offset);
 }
 
 int Disk::Fdatasync(int fd) {
@@ -132,38 +132,25 @@ Status File::ReadAt(std::uint64_t offset, char* out, std::size_t count) const {
   return Status::Ok();
 }
 
-Status File::WriteAt(std::uint64_t offset, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t piece = std::min(bytes.size(), RoundUpToBlock(offset + kPieceBytes) - offset);
-    const ssize_t put = disk_->Pwrite(fd_, bytes.data(), piece, static_cast<off_t>(offset));
+Status File::WriteAt(std::uint64_t offset, IoVector* parts) {
+  while (!parts->empty()) {
+    const ssize_t put =
+        parts->WriteFront(RoundUpToBlock(offset + kPieceBytes) - offset,
+                          [this, offset](std::span<const iovec> piece) {
+                            return disk_->Pwritev(fd_, piece, static_cast<off_t>(offset));
+                          });
     if (put < 0 && errno == EINTR) continue;
     if (put < 0) return IoError("write", path_, errno);
     offset += static_cast<std::uint64_t>(put);
-    bytes.remove_prefix(static_cast<std::size_t>(put));
-    if (!bytes.empty()) YieldProcessor();
+    if (!parts->empty()) YieldProcessor();
   }
   return Status::Ok();
 }
 
-Status File::WriteAt(std::uint64_t offset, std::span<const std::string_view> parts) {
-  if (parts.size() == 1) return WriteAt(offset, parts.front());
-  std::string seam;  // From `offset` on: a block in which one part ends and the next begins.
-  for (std::string_view part : parts) {
-    if (!seam.empty()) {
-      const std::size_t lacking = kBlockBytes - (offset + seam.size()) % kBlockBytes;
-      seam.append(part.substr(0, lacking));
-      if (part.size() < lacking) continue;
-      if (Status status = WriteAt(offset, seam); !status.ok()) return status;
-      offset += seam.size();
-      part.remove_prefix(lacking);
-    }
-    const std::size_t beyond_block = std::min(part.size(), (offset + part.size()) % kBlockBytes);
-    seam = part.substr(part.size() - beyond_block);
-    part.remove_suffix(beyond_block);
-    if (Status status = WriteAt(offset, part); !status.ok()) return status;
-    offset += part.size();
-  }
-  return WriteAt(offset, seam);
+Status File::WriteAt(std::uint64_t offset, std::string_view bytes) {
+  IoVector parts;
+  parts.Add(bytes);
+  return WriteAt(offset, &parts);
 }
 
 Status File::Truncate(std::uint64_t bytes) {

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/io_vector.h"
 #include "ringfort/status.h"
 
 namespace ringfort::wal {
@@ -27,7 +28,7 @@ class Disk {
  public:
   virtual ~Disk() = default;
   virtual ssize_t Pread(int fd, char* bytes, std::size_t count, off_t offset);
-  virtual ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset);
+  virtual ssize_t Pwritev(int fd, std::span<const iovec> parts, off_t offset);
   virtual int Fdatasync(int fd);
   /// Of a directory.
   virtual int Fsync(int fd);
@@ -60,9 +61,10 @@ class File {
   /// All of the bytes, or an error; the end of the file is one. kCorruption: EIO twice at one
   /// place.
   Status ReadAt(std::uint64_t offset, char* out, std::size_t count) const;
-  /// Many bytes, or several parts, take several system calls. No two of them share a block.
+  /// Many bytes take several system calls. No two of them share a block, unless a piece has more
+  /// than IOV_MAX parts. After a success, `parts` is empty.
+  Status WriteAt(std::uint64_t offset, IoVector* parts);
   Status WriteAt(std::uint64_t offset, std::string_view bytes);
-  Status WriteAt(std::uint64_t offset, std::span<const std::string_view> parts);
   Status Truncate(std::uint64_t bytes);
   /// fdatasync.
   Status Sync();

@@ -271,8 +271,9 @@ Write ViewOf(const proto::Write& write) {
   return view;
 }
 
-SharedBytes EncodeCommand(const Command& command) {
-  return command.level >= features::kEnvelopes ? EncodeEnvelope(command) : EncodeProtobuf(command);
+SharedBytes EncodeCommand(const Command& command, const PutDraft* draft) {
+  if (command.level < features::kEnvelopes) return EncodeProtobuf(command);
+  return draft == nullptr ? EncodeEnvelope(command) : draft->Seal(command);
 }
 
 std::optional<Command> DecodeCommand(std::string_view bytes) {

@@ -1,6 +1,6 @@
 // What an entry of the log tells the state machine. The primary encodes it once; every replica
 // reads it in place. From features::kEnvelopes on its bytes are those of envelope.h, below that
-// level those of proto::Command. All functions are pure.
+// level those of proto::Command. All functions are pure, but that a draft is sealed.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
@@ -70,8 +70,12 @@ struct Command {
 /// release would read it [release.understood].
 Write ViewOf(const proto::Write& write);
 
-/// In the format of its level. `command.body` is set, and keys are within limits.h.
-SharedBytes EncodeCommand(const Command& command);
+class PutDraft;
+
+/// In the format of its level. `command.body` is set, and keys are within limits.h. `draft` may be
+/// null. Else it is of the command's one operation, and becomes the entry where that is an
+/// envelope.
+SharedBytes EncodeCommand(const Command& command, const PutDraft* draft = nullptr);
 /// None: the bytes are of neither format. Level and kinds may be unknown, and the body not set.
 std::optional<Command> DecodeCommand(std::string_view bytes);
 /// Without a look at the body. 0 also of what cannot be read: that stops whoever applies it.

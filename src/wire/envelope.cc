@@ -21,6 +21,10 @@ constexpr FeatureLevel kLevelMax{127};
 static_assert(features::kNewest <= kLevelMax);
 static_assert(limits::kShardKeyMax < UINT16_MAX && limits::kSortKeyMax < UINT16_MAX);
 
+constexpr std::size_t kHeaderBytes = 45;
+/// Of an operation, before its shard key.
+constexpr std::size_t kOperationHeaderBytes = 10;
+
 constexpr unsigned kReturnPrevious = 1;
 
 // The flags of an operation.
@@ -144,7 +148,7 @@ bool ReadOperation(EnvelopeReader* in, Operation* one) {
   return in->ok() && flags == FlagsOf(*one);
 }
 
-void WriteEnvelope(const Command& command, EnvelopeWriter* out) {
+void WriteHeader(const Command& command, EnvelopeWriter* out) {
   const Write& write = command.write;
   const bool opens = command.body == proto::Command::kOpenSession;
   out->Number<uint8_t>(kLevelTag);
@@ -157,7 +161,11 @@ void WriteEnvelope(const Command& command, EnvelopeWriter* out) {
   out->Number<uint64_t>(write.first_unanswered.value());
   out->Number<uint64_t>(command.session_time_us);
   out->Number<uint64_t>(command.shard_time.value());
-  for (const Operation& one : write.operations) WriteOperation(one, out);
+}
+
+void WriteEnvelope(const Command& command, EnvelopeWriter* out) {
+  WriteHeader(command, out);
+  for (const Operation& one : command.write.operations) WriteOperation(one, out);
 }
 
 }  // namespace
@@ -204,6 +212,31 @@ bool IsEnvelope(std::string_view bytes) {
       return false;
   }
   return in.ok();
+}
+
+[[gnu::flatten]] PutDraft::PutDraft(std::string_view shard_key, std::string_view sort_key,
+                                    std::string_view value)
+    : size_(kHeaderBytes + kOperationHeaderBytes + shard_key.size() + sort_key.size() +
+            value.size()),
+      bytes_(std::make_shared_for_overwrite<char[]>(size_)) {
+  bytes_[0] = 0;  // Until it is sealed.
+  Operation put;
+  put.shard_key = shard_key;
+  put.sort_key = sort_key;
+  put.value = value;
+  EnvelopeWriter writer(bytes_.get() + kHeaderBytes);
+  WriteOperation(put, &writer);
+}
+
+const char* PutDraft::keys_and_value() const {
+  return bytes_.get() + kHeaderBytes + kOperationHeaderBytes;
+}
+
+[[gnu::flatten]] SharedBytes PutDraft::Seal(const Command& command) const {
+  RF_CHECK(bytes_[0] == 0) << "an entry would be changed";
+  EnvelopeWriter writer(bytes_.get());
+  WriteHeader(command, &writer);
+  return {bytes_, {bytes_.get(), size_}};
 }
 
 }  // namespace ringfort::wire

@@ -24,9 +24,11 @@
 //                      16: expiry     u64 ttl_ms
 //                      32: end        u32 length, bytes
 //
-// For command_codec.cc, which chooses the format. All functions are pure.
+// command_codec.cc chooses the format. All functions but PutDraft::Seal are pure.
 #pragma once
 
+#include <cstddef>
+#include <memory>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -41,5 +43,23 @@ SharedBytes EncodeEnvelope(const Command& command);
 /// Of bytes that are IsEnvelope, into a new `command`. Of a level above features::kNewest only that
 /// level is read. False: they end inside a part, or have an unknown kind or flag.
 bool DecodeEnvelope(std::string_view bytes, Command* command);
+
+/// The envelope of one plain put, but for its header: only the shard's primary knows the times.
+/// So a put is copied from its frame straight into its entry, by whichever loop reads it. Copies of
+/// a draft are the same draft.
+class PutDraft {
+ public:
+  /// Copies them. They are within limits.h.
+  PutDraft(std::string_view shard_key, std::string_view sort_key, std::string_view value);
+
+  /// From here on, the shard key, the sort key and the value follow each other.
+  [[nodiscard]] const char* keys_and_value() const;
+  /// What EncodeEnvelope makes of `command`, whose one operation is this put. At most once.
+  [[nodiscard]] SharedBytes Seal(const Command& command) const;
+
+ private:
+  std::size_t size_;
+  std::shared_ptr<char[]> bytes_;
+};
 
 }  // namespace ringfort::wire

@@ -42,9 +42,6 @@ inline bool ReadBool(FieldReader* in) {
   return in->get_uint64() != 0;
 }
 
-/// From here on, bytes are shared with a rope and not copied into it.
-inline constexpr std::size_t kSharedBytesMin = std::size_t{16} << 10;
-
 /// Takes what a FieldWriter would write, and counts it.
 class CountingSink {
  public:
@@ -52,7 +49,7 @@ class CountingSink {
   void Append(std::string_view bytes) { bytes_ += bytes.size(); }
   void Append(const SharedBytes& bytes) {
     bytes_ += bytes.size();
-    if (bytes.size() >= kSharedBytesMin) shares_ = true;
+    if (bytes.size() >= kSharedBytesMin) shared_bytes_ += bytes.size();
   }
   /// Of a message within another: `write` gives its fields to this sink.
   void Nested(const auto& write) {
@@ -64,22 +61,23 @@ class CountingSink {
   }
 
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  [[nodiscard]] bool shares() const { return shares_; }
+  /// Those of them that a rope need not copy.
+  [[nodiscard]] std::size_t shared_bytes() const { return shared_bytes_; }
   /// Of the nested messages, in the order in which they began.
   [[nodiscard]] const std::size_t* lengths() const { return lengths_.data(); }
 
  private:
   boost::container::small_vector<std::size_t, 64> lengths_;
   std::size_t bytes_ = 0;
-  bool shares_ = false;
+  std::size_t shared_bytes_ = 0;
 };
 
 /// Appends to a string. Short fields are gathered first, since an append is a call. Long ones go
 /// straight there: to make room ahead would fill it with zeros.
 class StringSink {
  public:
-  /// It is given the same as `counted` was, which outlives it. With a `rope`, `out` is its end, and
-  /// it gets what is shared. Without one, nothing is.
+  /// It is given the same as `counted` was, which outlives it. With a `rope`, `out` is its own(),
+  /// and it gets what is shared. Without one, nothing is.
   StringSink(const CountingSink& counted, std::string* out, ByteRope* rope = nullptr)
       : next_length_(counted.lengths()), out_(out), rope_(rope) {}
   StringSink(const StringSink&) = delete;
@@ -101,7 +99,6 @@ class StringSink {
     if (bytes.size() < kSharedBytesMin) return Append(bytes.view());
     Flush();
     rope_->Append(bytes);
-    out_ = rope_->end();
   }
   void Nested(const auto& write) {
     Varint(*next_length_++);
@@ -123,7 +120,7 @@ class StringSink {
   }
 
   const std::size_t* next_length_;
-  std::string* out_;
+  std::string* const out_;
   ByteRope* const rope_;
   char gathered_[kGatheredBytesMax];
   char* next_ = gathered_;
@@ -164,14 +161,14 @@ struct FieldWriter {
   Sink sink;
 };
 
-/// What `write(FieldWriter&)` writes, each of the two times that it is called. Large SharedBytes
-/// are not copied.
+/// What `write(FieldWriter&)` writes, each of the two times that it is called. SharedBytes of
+/// kSharedBytesMin or more are not copied.
 ByteRope EncodeAsRope(const auto& write) {
   FieldWriter<CountingSink> counter;
   write(counter);
   ByteRope rope;
-  if (!counter.sink.shares()) rope.end()->reserve(counter.sink.bytes());
-  FieldWriter<StringSink> writer{StringSink(counter.sink, rope.end(), &rope)};
+  rope.own().reserve(counter.sink.bytes() - counter.sink.shared_bytes());
+  FieldWriter<StringSink> writer{StringSink(counter.sink, &rope.own(), &rope)};
   write(writer);
   writer.sink.Flush();
   return rope;

@@ -254,19 +254,15 @@ proto::Key* FillGet(const PointRequest& point, proto::Get* get) {
   return get->add_keys();
 }
 
-/// Those that are kept inline.
-void ForEachView(auto& point, const auto& visit) {
-  visit(point.shard_key);
-  visit(point.sort_key);
-  if (point.put && !point.has_large_value()) visit(point.put->value);
-}
-
-/// The keys and the value follow each other from `next` on.
+/// Its views are moved to where the same bytes follow each other, from `next` on.
 void SetViews(const char* next, PointRequest* point) {
-  ForEachView(*point, [&next](std::string_view& view) {
-    view = {next, view.size()};
-    next += view.size();
-  });
+  const auto move = [&next](std::string_view* view) {
+    *view = {next, view->size()};
+    next += view->size();
+  };
+  move(&point->shard_key);
+  move(&point->sort_key);
+  if (point->put) move(&point->put->value);
 }
 
 }  // namespace
@@ -348,56 +344,47 @@ ByteRope EncodePayload(const GotEntry& got) {
 }
 
 OwnedPointRequest::OwnedPointRequest(const PointRequest& point) : PointRequest(point) {
-  if (put) put->shared_value = has_large_value() ? &large_value_ : nullptr;
-  if (has_large_value()) {
-    large_value_ = ShareValue(point);
-    put->value = large_value_.view();
-  }
-  bytes_.reserve(shard_key.size() + sort_key.size() + ValueOf(point).size() - large_value_.size());
-  ForEachView(point, [this](std::string_view view) {
+  if (put) put = PointPut{put->session, put->sequence, put->first_unanswered, put->value};
+  if (point.has_large_value()) put->value = {};
+  const std::string_view inline_views[] = {shard_key, sort_key, ValueOf(*this)};
+  bytes_.reserve(shard_key.size() + sort_key.size() + ValueOf(*this).size());
+  for (const std::string_view view : inline_views) {
     bytes_.insert(bytes_.end(), view.begin(), view.end());
-  });
+  }
   SetViews(bytes_.data(), this);
+  if (!point.has_large_value()) return;
+  large_value_ = ShareValue(point);
+  put->value = large_value_.view();
+  put->shared_value = &large_value_;
 }
 
 void PointRequests::Add(std::uint64_t id, const PointRequest& point) {
-  constexpr std::size_t kUsualCount = 8;
-  if (kept_.capacity() == 0) {
-    kept_.reserve(kUsualCount);
-    bytes_.reserve(kUsualCount * 128);
+  constexpr std::size_t kUsualCount = 16;
+  if (kept_.empty()) kept_.reserve(kUsualCount);
+  if (!point.put) {
+    if (keys_.empty()) keys_.reserve(kUsualCount * 64);
+    kept_.push_back({id, point, keys_.size()});
+    keys_.append(point.shard_key).append(point.sort_key);
+    return;
   }
-  kept_.push_back({id, point, bytes_.size()});
-  ForEachView(point, [this](std::string_view view) { bytes_.append(view); });
-  if (!point.put) return;
-  has_put_ = true;
-  PointPut& put = *kept_.back().point.put;
-  put.shared_value = nullptr;
-  if (point.has_large_value()) put.value = large_values_.emplace_back(ShareValue(point)).view();
+  if (drafts_.empty()) drafts_.reserve(kUsualCount);
+  kept_.push_back({id, point, drafts_.size()});
+  kept_.back().point.put->shared_value = nullptr;  // It is the caller's.
+  if (point.put->draft != nullptr) return drafts_.push_back(*point.put->draft);
+  drafts_.emplace_back(point.shard_key, point.sort_key, point.put->value);
 }
 
 PointRequest PointRequests::operator[](std::size_t i) const {
   PointRequest point = kept_[i].point;
-  SetViews(bytes_.data() + kept_[i].begin, &point);
+  if (point.put) point.put->draft = &drafts_[kept_[i].at];
+  SetViews(point.put ? point.put->draft->keys_and_value() : keys_.data() + kept_[i].at, &point);
   return point;
 }
 
 PointRequests PointRequests::Part(std::span<const std::size_t> places) const {
   PointRequests part;
   part.kept_.reserve(places.size());
-  std::size_t bytes = 0;
-  for (const std::size_t i : places) {
-    ForEachView(kept_[i].point, [&bytes](std::string_view view) { bytes += view.size(); });
-  }
-  part.bytes_.reserve(bytes);
-  for (const std::size_t i : places) {
-    PointRequest point = (*this)[i];
-    if (point.has_large_value()) {
-      point.put->shared_value =
-          &*std::ranges::find(large_values_, point.put->value.data(),
-                              [](const SharedBytes& value) { return value.view().data(); });
-    }
-    part.Add(IdOf(i), point);
-  }
+  for (const std::size_t i : places) part.Add(IdOf(i), (*this)[i]);
   return part;
 }
 

@@ -17,10 +17,11 @@
 #include "base/ids.h"
 #include "ringfort/client.pb.h"
 #include "wire/command_codec.h"
+#include "wire/envelope.h"
 
 namespace ringfort::wire {
 
-/// Up to here a value is kept beside its keys. A larger one is kept as SharedBytes.
+/// Up to here a client keeps a value beside its keys. A larger one is kept as SharedBytes.
 inline constexpr std::size_t kInlineValueBytesMax = 4096;
 
 /// What a put has beside its key: a proto::Write of one PUT, without condition or time to live.
@@ -30,8 +31,10 @@ struct PointPut {
   Sequence first_unanswered;
   /// At most limits::kValueMax.
   std::string_view value;
-  /// The same bytes, for who would copy them otherwise. May be null.
+  /// In a client: the same bytes, for who would copy them otherwise. May be null.
   const SharedBytes* shared_value = nullptr;
+  /// In a node: its keys and its value lie in this draft of its entry. May be null.
+  const PutDraft* draft = nullptr;
 };
 
 /// A proto::Request for one key, without a trace. Keys and value are views.
@@ -100,8 +103,8 @@ class OwnedPointRequest : public PointRequest {
   SharedBytes large_value_;
 };
 
-/// Those that came together, with copies of their keys and values. Its const functions are
-/// thread-safe.
+/// Those that came together, with copies of their keys and values: of each put, in a draft of its
+/// entry. Its const functions are thread-safe.
 class PointRequests {
  public:
   /// `id` is for who answers it.
@@ -109,26 +112,25 @@ class PointRequests {
 
   [[nodiscard]] std::size_t size() const { return kept_.size(); }
   [[nodiscard]] bool empty() const { return kept_.empty(); }
-  [[nodiscard]] bool has_put() const { return has_put_; }
+  [[nodiscard]] bool has_put() const { return !drafts_.empty(); }
   [[nodiscard]] std::uint64_t IdOf(std::size_t i) const { return kept_[i].id; }
   [[nodiscard]] bool IsPut(std::size_t i) const { return kept_[i].point.put.has_value(); }
   /// Good until this changes, or is moved.
   [[nodiscard]] PointRequest operator[](std::size_t i) const;
-  /// Those at these places, in that order. Large values are shared, the rest is copied.
+  /// Those at these places, in that order. Drafts are shared, the keys of gets are copied.
   [[nodiscard]] PointRequests Part(std::span<const std::size_t> places) const;
 
  private:
   struct Kept {
     std::uint64_t id;
-    /// Of its views only the sizes count: the bytes follow each other in bytes_, from `begin` on.
-    /// Only the view of a large value is good: it points into large_values_.
+    /// Of its views only the sizes count.
     PointRequest point;
-    std::size_t begin;
+    /// Of a put, its place in drafts_. Of a get, where its keys begin in keys_.
+    std::size_t at;
   };
   std::vector<Kept> kept_;
-  std::string bytes_;
-  std::vector<SharedBytes> large_values_;
-  bool has_put_ = false;
+  std::string keys_;
+  std::vector<PutDraft> drafts_;
 };
 
 }  // namespace ringfort::wire

@@ -18,7 +18,7 @@ struct ShardMessage {
   raft::Message message;
 };
 
-/// The data of large entries are not copied: the rope shares them.
+/// The rope shares the data of entries, from kSharedBytesMin on.
 ByteRope EncodeBatch(std::span<const ShardMessage> messages);
 
 /// Whether the proto::PeerMessage begins as a batch does.

@@ -1,5 +1,5 @@
 // Frames of any sizes arrive in any pieces at a reader with little memory. Each comes out as it was
-// sent, or is passed over as a whole; what was shared stays as it was; and all memory comes back.
+// sent, or is passed over as a whole; and all memory comes back.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,7 +21,6 @@ namespace {
 constexpr std::size_t kFramesMax = 12;
 
 Goal passes_over("a frame is passed over");
-Goal shares("a payload is shared without a copy");
 Goal takes_rest("another reader goes on inside a frame");
 
 /// Reads as net::Connection does. A frame's id is its place in `payloads`.
@@ -30,10 +29,7 @@ class Receiver {
   Receiver(const std::vector<std::string_view>* payloads, std::size_t buffer_bytes,
            ByteBudget* memory)
       : payloads_(payloads), buffer_bytes_(buffer_bytes), memory_(memory), reader_(NewReader()) {}
-  ~Receiver() {
-    RF_CHECK(next_ == payloads_->size() && !reader_->has_begun());
-    for (const auto& [id, bytes] : kept_) RF_CHECK(bytes.view() == (*payloads_)[id]);
-  }
+  ~Receiver() { RF_CHECK(next_ == payloads_->size() && !reader_->has_begun()); }
 
   /// Returns how much of it was read.
   std::size_t Read(std::string_view bytes, std::size_t frames_max) {
@@ -47,7 +43,9 @@ class Receiver {
     reader_->OnRead(read);
     do {
       RF_CHECK(reader_->Cut(frames_max, limits::kFrameMax).ok());
-      for (const wire::Frame& frame : reader_->frames()) Keep(frame);
+      for (const wire::Frame& frame : reader_->frames()) {
+        RF_CHECK(frame.request_id == next_++ && frame.payload == (*payloads_)[frame.request_id]);
+      }
     } while (!reader_->frames().empty());
     return read;
   }
@@ -64,18 +62,12 @@ class Receiver {
   [[nodiscard]] std::unique_ptr<net::FrameReader> NewReader() const {
     return std::make_unique<net::FrameReader>(buffer_bytes_, memory_);
   }
-  void Keep(const wire::Frame& frame) {
-    RF_CHECK(frame.request_id == next_++);
-    kept_.emplace_back(frame.request_id, reader_->Share(frame.payload));
-    shares.Reach(kept_.back().second.view().data() == frame.payload.data());
-  }
 
   const std::vector<std::string_view>* const payloads_;
   const std::size_t buffer_bytes_;
   ByteBudget* const memory_;
   std::unique_ptr<net::FrameReader> reader_;
   std::uint64_t next_ = 0;
-  std::vector<std::pair<std::uint64_t, SharedBytes>> kept_;
 };
 
 void SendFrames(FuzzedDataProvider input) {

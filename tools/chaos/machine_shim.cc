@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -20,6 +21,7 @@
 #include <map>
 #include <mutex>
 #include <new>
+#include <span>
 #include <string>
 #include <thread>
 #include <utility>
@@ -210,6 +212,15 @@ extern "C" {
                                               off_t offset) {
   if (HeldWrites::Get().Hold(fd, bytes, count, offset)) return static_cast<ssize_t>(count);
   return RealWrite(fd, bytes, count, offset);
+}
+
+[[gnu::visibility("default")]] ssize_t pwritev(int fd, const iovec* parts, int count,
+                                               off_t offset) {
+  std::string joined;
+  for (const iovec& part : std::span(parts, static_cast<std::size_t>(count))) {
+    joined.append(static_cast<const char*>(part.iov_base), part.iov_len);
+  }
+  return pwrite(fd, joined.data(), joined.size(), offset);
 }
 
 [[gnu::visibility("default")]] ssize_t write(int fd, const void* bytes, std::size_t count) {

@@ -18,7 +18,7 @@ TEST(OutboxTest, WhatGoesInComesOutInOrder) {
   const std::uint64_t seed = 11;
   Random random(seed);
   Outbox outbox({}, nullptr);
-  std::vector<Chunk> chunks;
+  std::vector<ByteRope> chunks;
   std::string wrote;
   std::string expected;
   for (int step = 0; step < 2000; ++step) {
@@ -32,7 +32,7 @@ TEST(OutboxTest, WhatGoesInComesOutInOrder) {
       wire::AppendFrame(&expected, FrameType::kPeer, 7, "a" + payload + "b" + payload);
       ByteRope rope("a");
       rope.Append(SharedBytes(payload));
-      *rope.end() = "b";
+      rope.own() += "b";
       rope.Append(SharedBytes(payload));
       ASSERT_EQ(outbox.Append(FrameType::kPeer, 7, std::move(rope)), Sent::kQueued);
     } else if (random.OneIn(2)) {
@@ -48,12 +48,12 @@ TEST(OutboxTest, WhatGoesInComesOutInOrder) {
     }
     if (random.OneIn(10)) {
       ASSERT_TRUE(outbox.Take(&chunks));
-      for (const Chunk& chunk : chunks) wrote += chunk.view();
+      for (const ByteRope& chunk : chunks) wrote += ByteRope(chunk).Join();
       outbox.MarkWritten();
     }
   }
   outbox.Take(&chunks);
-  for (const Chunk& chunk : chunks) wrote += chunk.view();
+  for (const ByteRope& chunk : chunks) wrote += ByteRope(chunk).Join();
   EXPECT_TRUE(wrote == expected) << "seed " << seed;
   EXPECT_EQ(outbox.appended_bytes(), expected.size());
   EXPECT_EQ(outbox.taken_bytes(), expected.size());
@@ -61,9 +61,28 @@ TEST(OutboxTest, WhatGoesInComesOutInOrder) {
   EXPECT_TRUE(chunks.empty());
 }
 
+// Decision 0095.
+TEST(OutboxTest, CopiesNothingThatARopeShares) {
+  const SharedBytes entry(std::string(kSharedBytesMin, 'e'));
+  Outbox outbox({}, nullptr);
+  for (const std::size_t own_bytes : {10U, 10U, 100'000U, 10U}) {
+    ByteRope rope(std::string(own_bytes, 'o'));
+    rope.Append(entry);
+    ASSERT_EQ(outbox.Append(FrameType::kPeer, 0, std::move(rope)), Sent::kQueued);
+  }
+  std::vector<ByteRope> chunks;
+  ASSERT_TRUE(outbox.Take(&chunks));
+  int in_place = 0;
+  for (const ByteRope& chunk : chunks) {
+    chunk.ForEachView(
+        [&](std::string_view view) { in_place += view.data() == entry.view().data(); });
+  }
+  EXPECT_EQ(in_place, 4);
+}
+
 TEST(OutboxTest, IsFullUntilWhatWaitsIsWrittenNotOnlyTaken) {
   Outbox outbox({100}, nullptr);
-  std::vector<Chunk> chunks;
+  std::vector<ByteRope> chunks;
   EXPECT_EQ(outbox.Append(FrameType::kPeer, 0, std::string(100, 'x')), Sent::kQueued);
   EXPECT_EQ(outbox.Append(FrameType::kPeer, 0, std::string()), Sent::kFull);
   EXPECT_EQ(outbox.Append(FrameType::kHello, 0, proto::Hello()), Sent::kFull);
@@ -103,7 +122,7 @@ TEST(OutboxTest, AllShareOneReserveAndEachHasRoomForAFewFrames) {
   }
   EXPECT_LE(all, reserve.bytes_max() + 2 * BudgetShare::kFreeBytes * outboxes.size());
   outboxes[0].Release();
-  std::vector<Chunk> chunks;
+  std::vector<ByteRope> chunks;
   outboxes[1].Take(&chunks);
   outboxes[1].MarkWritten();
   EXPECT_EQ(reserve.used(), 0U);
@@ -140,7 +159,7 @@ TEST(OutboxTest, ThoseOfAPoolHaveOneBoundAndStarveNobody) {
     if (&outbox != &outboxes.back()) outbox.Release();
   }
   EXPECT_GE(fill(&outboxes.back()), kMax);
-  std::vector<Chunk> chunks;
+  std::vector<ByteRope> chunks;
   ASSERT_TRUE(outboxes.back().Take(&chunks));
   outboxes.back().MarkWritten();
   EXPECT_EQ(pool.used(), 0U);
@@ -154,7 +173,7 @@ TEST(OutboxTest, RefusesWhatNoFrameCanHold) {
   entry.set_value(std::string(limits::kFrameMax, 'x'));
   EXPECT_EQ(outbox.Append(FrameType::kResponse, 0, entry), Sent::kTooLarge);
   EXPECT_EQ(outbox.appended_bytes(), 0U);
-  std::vector<Chunk> chunks;
+  std::vector<ByteRope> chunks;
   EXPECT_FALSE(outbox.Take(&chunks));
 }
 

@@ -271,6 +271,23 @@ TEST_F(TrustTest, AHandshakeThatIsCutMayBeTriedAgain) {
 }
 
 // As the health check of a load balancer does.
+// The hello is answered, and the session encrypts nothing any more.
+TEST_F(TrustTest, AnAlertRightBehindTheHelloEndsOnlyItsConnection) {
+  OpenWithTls();
+  const std::string dir = Make(auth::Role::kReadOnly, "ada");
+  RawTls ada(listener_->port(), **tls::Credentials::Load(dir));
+  const std::string hello = ada.Seal(FrameType::kHello, HelloOfClient());
+  ada.session.Receive(std::string("\x17\x03\x03\x00\x20", 5) + std::string(0x20, '?'));
+  char plain[64];
+  ASSERT_EQ(ada.session.Read(plain), 0U);
+  std::string alert;
+  ada.session.TakeOutgoing(&alert);
+  ASSERT_FALSE(alert.empty());
+  ada.socket.Write(hello + alert);
+  EXPECT_TRUE(Eventually([this] { return listener_->counters().open_connections == 0; }));
+  EXPECT_TRUE(Ask(HelloOfClient(), dir).ok());
+}
+
 TEST_F(TrustTest, WhoConnectsAndLeavesIsNotReported) {
   OpenWithTls();
   for (const char* said : {"", "\x16\x03"}) {

@@ -15,11 +15,11 @@ namespace ringfort::replica {
 class SomePointCaller final : public PointCaller {
  public:
   explicit SomePointCaller(const proto::Request& request, MonotonicTime deadline = kForever)
-      : bytes_(request.SerializeAsString()), deadline_(deadline) {}
-
-  [[nodiscard]] wire::PointRequest point() const {
-    return wire::DecodePointRequest(bytes_).value();
+      : deadline_(deadline) {
+    points_.Add(0, wire::DecodePointRequest(request.SerializeAsString()).value());
   }
+
+  [[nodiscard]] wire::PointRequest point() const { return points_[0]; }
 
   void Answer(const wire::GotEntry& got) override {
     got_entry = true;
@@ -47,7 +47,7 @@ class SomePointCaller final : public PointCaller {
   bool got_entry = false;
 
  private:
-  const std::string bytes_;
+  wire::PointRequests points_;
   const MonotonicTime deadline_;
 };
 

@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "base/random.h"
+#include "replica/reader.h"
 #include "replica/shard_checksummer.h"
+#include "storage/encoding.h"
 #include "tests/unit/replica/commands.h"
 #include "tests/unit/replica/shard_model.h"
 #include "tests/unit/rocks/carry.h"
@@ -294,6 +296,21 @@ class RealCopy {
   std::jthread flusher_;
 };
 
+/// A value that waits before RocksDB may lie in two places (decision 0095).
+void ExpectGetsFindWhatIsStored(const storage::ShardData& data) {
+  for (const char* sort_key : {"a", "b", "c", "d", "e", "f"}) {
+    const std::string key = storage::EncodeDataKey(kShardKey, sort_key);
+    const std::optional<std::string> stored = data.Get(key, storage::ReadDepth::kDisk).value();
+    ReadTime time;
+    const auto compare = [&stored](const wire::GotEntry& got) {
+      // One that has ended may be dropped at any time.
+      if (got.version == LogIndex() || !stored) return;
+      EXPECT_TRUE(got.value == storage::DecodeValue(*stored)->user);
+    };
+    EXPECT_TRUE(ReadEntry(data, key, storage::ReadDepth::kDisk, &time, compare).ok());
+  }
+}
+
 /// Its parameter is the seed.
 using StateMachineOnRocksDb = testing::TestWithParam<std::uint64_t>;
 
@@ -313,6 +330,7 @@ TEST_P(StateMachineOnRocksDb, HasTheOutcomesOfItsTwinThroughCrashesAndSnapshots)
     for (const AppliedEntry& entry : copy.Step(log)) {
       ASSERT_EQ(entry.outcome, expected[entry.index.value() - 1]) << "at entry " << entry.index;
     }
+    ExpectGetsFindWhatIsStored(copy.data());
   }
   EXPECT_TRUE(model.Equals(copy.data()));
 }

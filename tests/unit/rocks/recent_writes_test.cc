@@ -122,9 +122,45 @@ TEST_F(RecentWritesTest, LeaveInSortedPiecesAndAreFoundUntilTheEnd) {
     ASSERT_EQ(piece.size(), 1U);
     left += piece[0].key + std::string(piece[0].kind == Kind::kPut ? piece[0].borrowed : "-") + ' ';
     list.MarkWritten(1);
-    EXPECT_EQ(list.Find("a")->value, "1");
+    EXPECT_EQ(list.Find("a")->value(), "1");
   }
   EXPECT_EQ(left, "a1 b- cnew ");
+}
+
+// Decision 0095.
+TEST_F(RecentWritesTest, KeepTheLenderOfALongValueAndCountAllOfIt) {
+  Open(64 << 20);
+  const std::string text = std::string(20'000, 'a') + std::string(kSharedBytesMin, 'b');
+  const char* lent = nullptr;
+  {
+    const SharedBytes entry(text);
+    const std::string_view bytes = entry.view();
+    lent = bytes.data() + 20'000;
+    Apply({{Kind::kPut, "long", "head", bytes.substr(20'000), &entry},
+           {Kind::kPut, "short", "head", bytes.substr(20'001), &entry},
+           {Kind::kPut, "again", "", bytes.substr(0, 2000), &entry}});
+  }
+  EXPECT_GT(Waiting(), text.size());
+  EXPECT_LT(Waiting(), text.size() + 2 * kSharedBytesMin);
+  const auto rest_of = [this](const char* key) {
+    const char* found = nullptr;
+    const auto take = [&found](std::string_view, std::string_view rest) {
+      if (!rest.empty()) found = rest.data();
+    };
+    EXPECT_TRUE(data_->Read(key, Depth::kMemory, take).value());
+    return found;
+  };
+  EXPECT_TRUE(rest_of("long") == lent);
+  EXPECT_TRUE(rest_of("short") == nullptr);
+  for (const bool is_drained : {false, true}) {
+    if (is_drained) {
+      ASSERT_TRUE(data_->Flush().ok());
+    }
+    EXPECT_EQ(data_->Get("long", Depth::kDisk).value(), "head" + text.substr(20'000));
+    EXPECT_EQ(data_->Get("short", Depth::kDisk).value(), "head" + text.substr(20'001));
+    EXPECT_EQ(data_->Get("again", Depth::kDisk).value(), text.substr(0, 2000));
+  }
+  EXPECT_EQ(Waiting(), 0U);
 }
 
 // Decision 0090.

@@ -39,7 +39,8 @@ using Row = std::optional<std::string>;
 
 Row RowOf(const RowCache& rows, std::string_view key) {
   Row row;
-  const bool found = rows.Find(key, [&row](std::string_view value) { row = value; });
+  const bool found =
+      rows.Find(key, [&row](std::string_view value, std::string_view) { row = value; });
   EXPECT_EQ(found, row.has_value());
   return row;
 }

@@ -34,7 +34,8 @@ class UnpluggedDisk final : public wal::Disk {
   ~UnpluggedDisk() override {
     Forget([](const Write&) { return true; });
   }
-  ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) override {
+  ssize_t Pwritev(int fd, std::span<const iovec> parts, off_t offset) override {
+    const std::size_t count = TotalBytes(parts);
     const std::lock_guard lock(mutex_);
     if (!powered_) return static_cast<ssize_t>(count);
     Write write{::dup(fd), offset, std::string(count, '\0')};
@@ -42,7 +43,7 @@ class UnpluggedDisk final : public wal::Disk {
     RF_CHECK(write.fd >= 0 && had >= 0);
     write.before.resize(static_cast<std::size_t>(had));
     unsynced_.push_back(std::move(write));
-    return Disk::Pwrite(fd, bytes, count, offset);
+    return Disk::Pwritev(fd, parts, offset);
   }
   int Fdatasync(int fd) override {
     const std::lock_guard lock(mutex_);

@@ -66,14 +66,14 @@ ssize_t FaultyDisk::Pread(int fd, char* bytes, std::size_t count, off_t offset) 
   return -1;
 }
 
-ssize_t FaultyDisk::Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) {
-  if (const int error = write_error; error != 0 && count >= failing_write_bytes_min) {
+ssize_t FaultyDisk::Pwritev(int fd, std::span<const iovec> parts, off_t offset) {
+  if (const int error = write_error; error != 0 && TotalBytes(parts) >= failing_write_bytes_min) {
     ++failed_writes;
     failed_writes.notify_all();
     errno = error;
     return -1;
   }
-  return Disk::Pwrite(fd, bytes, count, offset);
+  return Disk::Pwritev(fd, parts, offset);
 }
 
 int FaultyDisk::Fdatasync(int /*fd*/) {

@@ -54,7 +54,7 @@ class UnsyncedDisk : public Disk {
 class FaultyDisk : public UnsyncedDisk {
  public:
   ssize_t Pread(int fd, char* bytes, std::size_t count, off_t offset) override;
-  ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) override;
+  ssize_t Pwritev(int fd, std::span<const iovec> parts, off_t offset) override;
   int Fdatasync(int fd) override;
   int Fsync(int fd) override;
   std::uint64_t FreeBytes(int /*fd*/) override { return free_bytes; }

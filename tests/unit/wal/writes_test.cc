@@ -17,12 +17,14 @@ namespace {
 /// Plays a page cache that has nothing of a file when the log begins to write a segment into it.
 class ColdDisk : public UnsyncedDisk {
  public:
-  ssize_t Pwrite(int fd, const char* bytes, std::size_t count, off_t offset) override {
+  ssize_t Pwritev(int fd, std::span<const iovec> parts, off_t offset) override {
+    const std::size_t count = TotalBytes(parts);
     const std::string name =
         std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd)).filename();
     if (name.starts_with(kSegmentPrefix) || name.starts_with(kSparePrefix)) {
       if (before_write) before_write();
       ++writes;
+      for (const iovec& part : parts) sources.insert(ViewOf(part).data());
       if (offset == 0) cached_.clear();
       const auto begin = static_cast<std::size_t>(offset);
       for (std::size_t block = begin - begin % kBlockBytes; block < begin + count;
@@ -31,10 +33,12 @@ class ColdDisk : public UnsyncedDisk {
         if (cached_.insert(block).second && !is_whole) ++reads;
       }
     }
-    return Disk::Pwrite(fd, bytes, count, offset);
+    return Disk::Pwritev(fd, parts, offset);
   }
 
   std::function<void()> before_write;
+  /// Where the parts of all writes to segments began.
+  std::set<const char*> sources;
   int writes = 0;
   int reads = 0;
 
@@ -89,6 +93,20 @@ TEST_F(LogWritesTest, OfUpToAPieceAreOneCall) {
     ASSERT_TRUE(AppendAndWait(*wal_, {OneEntry(shard_, 1, i, kPieceBytes - 200)}).ok());
   }
   EXPECT_EQ(disk_.writes - before, kBatches);
+}
+
+// Decision 0095.
+TEST_F(LogWritesTest, TakeEntriesFromWhereTheyAreInOneCall) {
+  std::vector<storage::LogUpdate> updates;
+  for (std::uint64_t i = 1; i <= 50; ++i) {
+    updates.push_back(OneEntry(shard_, 1, i, kSharedBytesMin + i % 9));
+  }
+  const int before = disk_.writes;
+  ASSERT_TRUE(AppendAndWait(*wal_, updates).ok());
+  EXPECT_EQ(disk_.writes - before, 1);
+  for (const storage::LogUpdate& update : updates) {
+    EXPECT_TRUE(disk_.sources.contains(update.entries.front().data.view().data()));
+  }
 }
 
 TEST_F(LogWritesTest, ThatEndBetweenTwoCallsLeaveNoPartOfAnEntry) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "features/features.h"
 #include "ringfort/limits.h"
 #include "wire/exchange.h"
 #include "wire/frame.h"
@@ -176,19 +177,37 @@ TEST(PointRequest, AClientsCopyHasTheBytesThatProtobufWrites) {
   EXPECT_TRUE(in_place == twin);
 }
 
-TEST(PointRequest, ALargeValueIsSharedByAllWhoKeepIt) {
+TEST(PointRequest, AClientSendsALargeValueFromWhereItKeepsIt) {
   const std::string value(100'000, 'v');
-  PointRequests points;
-  {
-    const OwnedPointRequest owned({0, {}, 0, "key", "sort", PointPut{{}, {}, {}, value}});
-    points.Add(1, owned);
-    EXPECT_TRUE(points[0].put->value.data() == owned.put->value.data());
-    EXPECT_TRUE(EncodePayload(owned).views().at(1).data() == owned.put->value.data());
-  }
-  EXPECT_TRUE(points[0].put->value == value);
+  const OwnedPointRequest owned({0, {}, 0, "key", "sort", PointPut{{}, {}, {}, value}});
+  EXPECT_TRUE(EncodePayload(owned).views().at(1).data() == owned.put->value.data());
 }
 
-TEST(PointRequest, APartOutlivesTheWholeAndCopiesNoLargeValue) {
+// Decision 0095.
+TEST(PointRequest, APutIsCopiedOnceAndThatCopyIsItsEntry) {
+  Random random(5);
+  PointRequests points;
+  for (std::uint64_t id = 0; id < 300; ++id) {
+    points.Add(id, DecodePointRequest(AnyPut(&random).SerializeAsString()).value());
+  }
+  for (std::size_t i = 0; i < points.size(); ++i) {
+    const PointRequest point = points[i];
+    Command command;
+    command.level =
+        FeatureLevel(static_cast<std::uint32_t>(random.Below(features::kNewest.value() + 1)));
+    command.session_time_us = random.Next();
+    command.shard_time = ShardTime(random.Next());
+    command.body = proto::Command::kWrite;
+    command.write = WriteOf(point);
+    const SharedBytes entry = EncodeCommand(command, point.put->draft);
+    ASSERT_TRUE(entry == EncodeCommand(command));
+    if (command.level < features::kEnvelopes) continue;
+    EXPECT_TRUE(DecodeCommand(entry.view())->write.operations.front().value.data() ==
+                point.put->value.data());
+  }
+}
+
+TEST(PointRequest, APartOutlivesTheWholeAndCopiesNoValue) {
   Random random(7);
   std::vector<std::string> sent;
   auto whole = std::make_unique<PointRequests>();
@@ -200,13 +219,13 @@ TEST(PointRequest, APartOutlivesTheWholeAndCopiesNoLargeValue) {
   }
   const PointRequests part = whole->Part(places);
   ASSERT_EQ(part.size(), places.size());
-  int large = 0;
+  int puts = 0;
   for (std::size_t i = 0; i < part.size(); ++i) {
-    if (!part[i].has_large_value()) continue;
-    ++large;
+    if (!part.IsPut(i)) continue;
+    ++puts;
     EXPECT_TRUE(part[i].put->value.data() == (*whole)[places[i]].put->value.data());
   }
-  EXPECT_GT(large, 1);
+  EXPECT_GT(puts, 1);
   whole.reset();
   for (std::size_t i = 0; i < part.size(); ++i) {
     EXPECT_EQ(part.IdOf(i), places[i]);

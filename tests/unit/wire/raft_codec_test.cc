@@ -103,7 +103,7 @@ TEST(RaftCodecTest, EveryKindComesBackAsItWas) {
 TEST(RaftCodecTest, ABatchSharesLargeDataAndSaysTheSame) {
   raft::AppendRequest large = SomeAppend();
   large.entries[0].data = SharedBytes(std::string(20'000, 'x'));
-  large.entries[1].data = SharedBytes(std::string(5'000, 'y'));
+  large.entries[1].data = SharedBytes(std::string(kSharedBytesMin, 'y'));
   large.entries[2].data = SharedBytes(std::string(3'000'000, 'z'));
   const std::vector<ShardMessage> messages = {{ShardId(1), Around(SomeAppend())},
                                               {ShardId(2), Around(large)},
@@ -114,7 +114,7 @@ TEST(RaftCodecTest, ABatchSharesLargeDataAndSaysTheSame) {
   }
   ByteRope batch = EncodeBatch(messages);
   const std::vector<std::string_view> views = batch.views();
-  for (const std::size_t shared : {0, 2}) {
+  for (const std::size_t shared : {0, 1, 2}) {
     EXPECT_TRUE(std::ranges::any_of(views, [&](std::string_view view) {
       return view.data() == large.entries[shared].data.view().data();
     }));
