@@ -80,6 +80,9 @@ class TransportEvents {
   virtual void OnOldCopy(NodeId by, const std::string& why) = 0;
 };
 
+/// Of a lane that is polled: so many bytes, those of some twenty heartbeats, do not wait.
+inline constexpr int kPolledBytesMax = 2048;
+
 /// Links to all peers, kept up by dialing again with a growing, bounded pause, and by replacing
 /// connections on which nothing moves.
 class Transport {
@@ -98,6 +101,13 @@ class Transport {
   /// happens when that is under way, when no connection is up, or when the one that is was made
   /// within the last second. Control loop only.
   virtual void Redial(NodeId to, Lane lane) = 0;
+  /// Delivers, inside the call, what has come from the peer on the liveness lane. What comes from
+  /// now on may wait for the next call, so that it wakes no thread [liveness.polled]. It is lost if
+  /// its connection ends before. Control loop only, and not inside a call of TransportEvents. A
+  /// transport without threads need not let anything wait.
+  virtual void Poll(NodeId /*from*/) {}
+  /// What waits is delivered soon, and what follows as it comes. Control loop only.
+  virtual void EndPolling(NodeId /*from*/) {}
   /// Who answers at that address, HOST:PORT. It is dialed once; kUnavailable where nobody shows
   /// himself within some seconds. `then` is called later, on the control loop. Control loop only.
   virtual void Identify(const std::string& address,

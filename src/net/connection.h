@@ -178,6 +178,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Writes what was sent now, not at the end of the turn.
   void Flush() { StartWrite(); }
 
+  /// Of one that is trusted and never paused; not inside OnFrames. Hands over what has arrived,
+  /// inside the call. From now on fewer than env::kPolledBytesMax wait for the next Poll, and wake
+  /// no thread. The end of the connection does, and what waits then is dropped.
+  void Poll();
+  /// What has arrived, and what will, is handed over unasked again.
+  void EndPolling();
   /// Inside OnFrames: reads no more until Resume(), which must come, and may come from any thread.
   void Pause() { paused_ = true; }
   void Resume();
@@ -244,6 +250,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] asio::awaitable<bool> SpeaksPlainly();
   /// False: the connection has ended.
   asio::awaitable<bool> WaitForTurn();
+  /// Plain bytes of what the socket has, without a wait. `error` is empty, and may be set.
+  std::size_t TakeArrived(std::span<char> room, ErrorCode* error);
+  /// So many of them are in the room of frames_.
+  void OnRead(std::size_t bytes);
+  /// Fewer bytes in the socket do not wake the loop (SO_RCVLOWAT).
+  void SetLowWaterMark(int bytes);
   /// What the socket has, without a wait. Sets `error` only where there is one.
   std::size_t Receive(std::span<char> room, ErrorCode* error);
   /// What the socket has, for the session to decrypt.
@@ -322,6 +334,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Of a client. Other threads read it, too.
   std::optional<const void*> asker_;
   bool carries_heartbeats_ = false;
+  bool is_polled_ = false;
   /// A TLS handshake is under way: nothing else is written.
   bool securing_ = false;
   bool encrypted_ = false;

@@ -1,4 +1,4 @@
-// What connection.cc, connection_tls.cc and connection_write.cc share.
+// What the files of Connection share.
 #pragma once
 
 #include <cstddef>

@@ -216,12 +216,18 @@ void EventLoop::Arm() {
 
 void EventLoop::RunDueTimers() {
   const MonotonicTime now = Now();
+  const bool ends_later = std::exchange(end_.is_scheduled, true);
   // Only what is due by one reading: a task that sets a timer for "now" does not starve the loop.
   while (!due_.empty() && due_.begin()->first <= now) {
     auto [id, task] = std::move(due_.begin()->second);
     due_.erase(due_.begin());
     timers_.erase(id);
     task();
+  }
+  if (!ends_later) {
+    // Writes alone, such as heartbeats, need no further look at the sockets.
+    end_.is_scheduled = end_.deferred.empty() && end_.after_others.empty();
+    end_.is_scheduled ? EndTurn() : ScheduleEndOfTurn();
   }
   Arm();
 }

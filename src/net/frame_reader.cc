@@ -116,12 +116,11 @@ bool FrameReader::TakeRestOf(const FrameReader& other) {
   return true;
 }
 
-bool FrameReader::Trim() {
+void FrameReader::Trim() {
   FreeIfLarge(&frames_);
-  if (begin_ != end_) return false;
-  RF_CHECK(capacity_ <= kept_bytes_);
+  if (begin_ != end_) return;
+  RF_CHECK(capacity_ <= kept_bytes_);  // No budget counts the spare one.
   SpareBuffer::OfThread() = {std::move(buffer_), std::exchange(capacity_, 0)};
-  return true;
 }
 
 void FrameReader::LeaveBudget() {

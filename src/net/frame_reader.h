@@ -45,9 +45,9 @@ class FrameReader {
   /// How many bytes were ever read.
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
 
-  /// After Room: gives up its memory, unless that holds a part of a frame. True: Room has to be
+  /// After Room: gives up its memory, unless that holds a part of a frame. Room has to be
   /// called anew.
-  bool Trim();
+  void Trim();
   /// The budget no longer holds for it.
   void LeaveBudget();
   /// Nothing is read any more.

@@ -200,6 +200,20 @@ void PeerLinks::Redial(NodeId to, env::Lane lane) {
   }
 }
 
+std::shared_ptr<Connection> PeerLinks::LivenessFrom(NodeId node) const {
+  RF_CHECK(loop_->on_thread());
+  const auto found = accepted_.find({node, env::Lane::kLiveness});
+  return found == accepted_.end() ? nullptr : found->second.lock();
+}
+
+void PeerLinks::Poll(NodeId from) {
+  if (const auto connection = LivenessFrom(from)) connection->Poll();
+}
+
+void PeerLinks::EndPolling(NodeId from) {
+  if (const auto connection = LivenessFrom(from)) connection->EndPolling();
+}
+
 // As a client, whom every node answers. What it is asked does not matter: its hello comes first.
 void PeerLinks::Identify(const std::string& text,
                          std::function<void(Result<env::PeerIdentity>)> then) {

@@ -87,6 +87,8 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
   bool Send(NodeId to, env::Lane lane, std::string message) override;
   bool SendOn(NodeId to, env::Lane lane, env::DialNumber dial, ByteRope message) override;
   void Redial(NodeId to, env::Lane lane) override;
+  void Poll(NodeId from) override;
+  void EndPolling(NodeId from) override;
   void Identify(const std::string& address,
                 std::function<void(Result<env::PeerIdentity>)> then) override;
   /// For the node's status: peer_messages_too_large; peer_bytes, which wait to be sent; and of each
@@ -137,6 +139,8 @@ class PeerLinks final : public env::Transport, public PeerGate, private PeerLane
   /// Closes what other processes of that node have dialed: nothing of theirs is heard any more.
   void Supersede(const env::PeerIdentity& peer);
   [[nodiscard]] bool IsMember(NodeId node) const;
+  /// The newest that the peer has dialed for its heartbeats; null: there is none.
+  [[nodiscard]] std::shared_ptr<Connection> LivenessFrom(NodeId node) const;
   /// No connection: there is none.
   [[nodiscard]] Link LinkTo(NodeId node, env::Lane lane);
   /// Says, now and then, that a message is larger than any frame.

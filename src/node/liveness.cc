@@ -15,6 +15,9 @@ constexpr std::size_t kSentMax = 64;
 constexpr int kUnansweredMax = 3;
 // An answer that took longer says nothing of the network: a machine was suspended.
 constexpr Duration kRoundTripMax = std::chrono::minutes(1);
+// So often nothing waits for two beats: round trips and the clocks of peers are measured then.
+// Within the time for which ClusterClock keeps what it has heard.
+constexpr Duration kMeasurePause = std::chrono::seconds(5);
 
 /// One object, so that "nobody again" is seen without a look inside.
 const LedShardsPtr& Nobody() {
@@ -50,6 +53,7 @@ Liveness::Liveness(LivenessOptions options, NodeId self, BootNumber boot, Servic
 }
 
 void Liveness::SetPeers(const std::vector<NodeId>& nodes) {
+  EndPolling();
   clock_.SetPeers(nodes);
   stall_limit_.SetPeers(nodes);
   for (const auto& [node, peer] : peers()) {
@@ -137,8 +141,52 @@ void Liveness::Start() {
   Beat();
 }
 
+void Liveness::Stop() {
+  stopped_ = true;
+  EndPolling();
+}
+
+void Liveness::Leave() {
+  shutting_down_ = true;
+  EndPolling();
+}
+
+// [liveness.polled]
+void Liveness::PollPeers() {
+  std::uint64_t activity = 0;
+  for (const ShardLoop* loop : services_.loops) activity += loop->activity();
+  const bool is_idle = std::exchange(activity_, activity) == activity && !shutting_down_;
+  for (const auto& [node, peer] : peers()) {
+    const MonotonicTime now = services_.control->Now();
+    const auto may_wait = [&] {
+      return is_idle && peer->linked && peer->lets_hold && !peer->shutting_down &&
+             CanWaitFor(*peer, now);
+    };
+    if (peer->polled_at == kForever && !may_wait()) continue;
+    services_.transport->Poll(node);
+    if (may_wait()) {  // Also by what it has just said.
+      peer->polled_at = now;
+      is_polling_ = true;
+    } else {
+      peer->polled_at = kForever;
+      services_.transport->EndPolling(node);
+    }
+  }
+}
+
+// Peer::polled_at stays until the next beat: what is delivered first has waited.
+void Liveness::EndPolling() {
+  if (!std::exchange(is_polling_, false)) return;
+  for (const auto& [node, peer] : peers()) services_.transport->EndPolling(node);
+}
+
+MonotonicTime Liveness::EarliestArrival(const Peer& peer, MonotonicTime now) const {
+  return std::clamp(peer.polled_at, now - options_.interval, now);
+}
+
 void Liveness::Beat() {
   if (stopped_) return;
+  PollPeers();
   const MonotonicTime now = services_.control->Now();
   const bool is_own_beat = now >= own_beat_at_;
   own_beat_at_ = NextMultiple(now, options_.interval);
@@ -155,7 +203,7 @@ void Liveness::Beat() {
   services_.control->RunAt(next, [this] { Beat(); });
 }
 
-// Counted in beats, not in messages: a beat is long enough for an answer to have come.
+// Counted in beats, not in messages: an answer comes within a beat, or two where it waits.
 void Liveness::DoubtLink(Peer* peer) {
   // While the peer replaces its own connection, its answers are lost for a round trip. Far nodes
   // would take turns at that for ever.
@@ -181,6 +229,7 @@ void Liveness::SetLeads(ShardId shard, std::optional<Term> term, std::vector<Nod
 }
 
 void Liveness::SendSoon() {
+  EndPolling();
   if (send_posted_ || stopped_) return;
   send_posted_ = true;
   services_.control->Post([this] {
@@ -225,10 +274,13 @@ void Liveness::SendAll() {
   }
 }
 
-// [liveness.held-ack]. Two intervals and a round trip then pass until a lease is renewed.
-bool Liveness::CanWaitFor(const Peer& peer) const {
+// [liveness.held-ack]. Two intervals and a round trip then pass until a lease is renewed, and three
+// where the answer waits for a poll. A twentieth of the lease is for the drift of clocks.
+bool Liveness::CanWaitFor(const Peer& peer, MonotonicTime now) const {
   const Duration round_trip(peer.round_trip_ns);
-  return round_trip > Duration(0) && 3 * (options_.interval + round_trip) < options_.lease &&
+  return round_trip > Duration(0) &&
+         3 * (options_.interval + round_trip) < options_.lease * 19 / 20 &&
+         now.time_since_epoch() % kMeasurePause >= 2 * options_.interval &&
          std::ranges::all_of(services_.loops, &ShardLoop::is_idle);
 }
 
@@ -242,6 +294,8 @@ void Liveness::SendHeldAck(Peer* peer) {
 
 void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
   SendHeldAck(peer);
+  // The lease counts from here: before the message can leave.
+  const MonotonicTime now = services_.control->Now();
   proto::PeerMessage message;
   proto::Heartbeat* heartbeat = message.mutable_heartbeat();
   heartbeat->set_sequence(++peer->sequence);
@@ -258,16 +312,16 @@ void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
       led->set_shard(shard.value());
       led->set_term(term.value());
     }
-  } else if (CanWaitFor(*peer)) {
+  } else if (CanWaitFor(*peer, now)) {
     heartbeat->set_hold_max_ms(CountOf<std::chrono::milliseconds>(options_.interval));
   }
-  // The lease counts from here: before the message can leave.
-  const MonotonicTime now = services_.control->Now();
   const Duration timeout = kLeasesOfATimeout * options_.lease;
   const std::size_t most = kSentMax + static_cast<std::size_t>(timeout / options_.interval);
   // Each new role sends one: the oldest may still be answered in time.
   if (peer->sent.size() >= most && now - peer->sent.front().at > timeout) peer->sent.pop_front();
-  if (peer->sent.size() < most) peer->sent.push_back({peer->sequence, now, peer->list});
+  if (peer->sent.size() < most) {
+    peer->sent.push_back({peer->sequence, now, peer->list, heartbeat->hold_max_ms() > 0});
+  }
   services_.transport->Send(peer->node, env::Lane::kLiveness, message.SerializeAsString());
 }
 
@@ -289,9 +343,11 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
   peer->sent.pop_front();
   constexpr std::int64_t kWeight = 8;
   const Duration held = std::chrono::microseconds(ack.held_us());
-  const std::int64_t took = std::max(now - sent.at - held, Duration(0)).count();
+  const std::int64_t took = (now - sent.at - held).count();
   const std::int64_t before = peer->round_trip_ns;
-  if (now - sent.at < kRoundTripMax) {
+  // Nobody knows how long a message has waited for a poll: `held` may be too much.
+  const bool is_measure = !sent.lets_hold && peer->polled_at == kForever && took > 0;
+  if (is_measure && now - sent.at < kRoundTripMax) {
     peer->round_trip_ns = before == 0 ? took : before + (took - before) / kWeight;
   }
   if (ack.needs_list()) {
@@ -319,9 +375,9 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
     }
     acknowledged.named = std::move(named);
   }
-  OnLoops(
-      [from, now, acknowledged](ShardLoop& loop) { loop.OnAcknowledged(from, now, acknowledged); },
-      names.empty() ? &Inbox::Keep : &Inbox::Offer);
+  OnLoops([from, at = EarliestArrival(*peer, now),
+           acknowledged](ShardLoop& loop) { loop.OnAcknowledged(from, at, acknowledged); },
+          names.empty() ? &Inbox::Keep : &Inbox::Offer);
 }
 
 // The following side.
@@ -345,6 +401,7 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
       std::max<Duration>(std::chrono::milliseconds(heartbeat.promise_ms()), kLeaseMin);
   const Duration promise =
       std::max(options_.lease, CrediblePromise(heartbeat.promise_ms(), options_.longest_promise));
+  // It counts from now, also where the heartbeat has waited [liveness.polled].
   // First the promise, then the marks [liveness.mark-first]: a vote does it the other way round.
   const std::int64_t until = (now + promise).time_since_epoch().count();
   if (until > peer->promised_until_ns.load()) peer->promised_until_ns.store(until);
@@ -355,7 +412,10 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   ack->set_sequence(heartbeat.sequence());
   ack->set_boot(from.boot.value());
   ack->set_list_version(heartbeat.list_version());
+  const MonotonicTime arrived = EarliestArrival(*peer, now);
+  ack->set_held_us(CountOf<std::chrono::microseconds>(now - arrived));
   peer->shutting_down = heartbeat.shutting_down();
+  peer->lets_hold = options_.interval <= std::chrono::milliseconds(heartbeat.hold_max_ms());
   if (heartbeat.has_list()) TakeList(peer, from, heartbeat);
   if (peer->their_boot != from.boot || peer->their_version != heartbeat.list_version()) {
     ack->set_needs_list(true);
@@ -363,14 +423,14 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
     return;
   }
   const List named = NameNotFollowed(peer, now, ack);
-  if (named->empty() && options_.interval <= std::chrono::milliseconds(heartbeat.hold_max_ms())) {
+  if (named->empty() && peer->lets_hold) {
     peer->held_ack = std::move(message);
-    peer->held_at = now;
+    peer->held_at = arrived;
   } else {
     services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
   }
-  OnLoops([node = from.node, now, list = peer->their_list,
-           named](ShardLoop& loop) { loop.OnHeartbeat(node, now, list, named); },
+  OnLoops([node = from.node, arrived, list = peer->their_list,
+           named](ShardLoop& loop) { loop.OnHeartbeat(node, arrived, list, named); },
           &Inbox::Keep);
 }
 

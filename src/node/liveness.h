@@ -70,7 +70,9 @@ class Liveness {
 
   /// Begins to send.
   void Start();
-  void Stop() { stopped_ = true; }
+  void Stop();
+  /// Something happens: what peers say is heard at once again [liveness.polled]. Cheap.
+  void EndPolling();
 
   /// A shard of this node has a new role. Any thread.
   void SetLeads(ShardId shard, std::optional<Term> term, std::vector<NodeId> peers);
@@ -100,7 +102,7 @@ class Liveness {
   /// Who has acknowledged no heartbeat for so long.
   [[nodiscard]] std::vector<NodeId> UnheardPeers(Duration time, MonotonicTime now) const;
   /// The node is about to stop: nobody should hand it a role.
-  void Leave() { shutting_down_ = true; }
+  void Leave();
   /// Any thread.
   [[nodiscard]] const ClusterClock& clock() const { return clock_; }
   /// Whether the peer said that it is about to stop. Any thread.
@@ -113,6 +115,8 @@ class Liveness {
     std::uint64_t sequence;
     MonotonicTime at;
     List list;
+    /// Its answer may wait, and so tells no round trip.
+    bool lets_hold;
   };
 
   struct Peer {
@@ -148,6 +152,10 @@ class Liveness {
     /// The answer to its newest heartbeat, while it waits for ours, and since when.
     std::optional<proto::PeerMessage> held_ack;
     MonotonicTime held_at = kNever;
+    /// Its newest heartbeat lets the answer wait for an interval of ours.
+    bool lets_hold = false;
+    /// What is heard of it may have waited unread since then; kForever: nothing waits.
+    MonotonicTime polled_at = kForever;
 
     // What it knows of what we lead.
     std::uint64_t version = 1;
@@ -169,13 +177,17 @@ class Liveness {
   [[nodiscard]] Peer* Find(NodeId node) const;
   [[nodiscard]] const PeerTable& peers() const { return *table_.load(std::memory_order_acquire); }
   void Beat();
+  /// Hears what has waited for this beat, and decides what may wait for the next one.
+  void PollPeers();
   /// Has the link to the peer dialed anew when it answers nothing.
   void DoubtLink(Peer* peer);
   void SendSoon();
   void SendAll();
   void SendTo(Peer* peer, std::uint64_t wall_us);
   /// Whether the leases here can do with acknowledgements that come an interval later.
-  [[nodiscard]] bool CanWaitFor(const Peer& peer) const;
+  [[nodiscard]] bool CanWaitFor(const Peer& peer, MonotonicTime now) const;
+  /// When a message that is heard now has arrived at the earliest, unless this node stood still.
+  [[nodiscard]] MonotonicTime EarliestArrival(const Peer& peer, MonotonicTime now) const;
   void SendHeldAck(Peer* peer);
   void RebuildLists(MonotonicTime now);
   [[nodiscard]] std::vector<bool> HangingLoops(MonotonicTime now) const;
@@ -209,6 +221,10 @@ class Liveness {
   std::map<ShardId, Led> leads_;
   /// The next by options_.interval; a peer may need others before it.
   MonotonicTime own_beat_at_ = kNever;
+  /// Of all loops together, at the last beat.
+  std::uint64_t activity_ = 0;
+  /// What some peer says may wait for the next beat.
+  bool is_polling_ = false;
   bool lists_stale_ = false;
   bool send_posted_ = false;
   bool stopped_ = false;

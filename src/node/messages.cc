@@ -210,6 +210,7 @@ void Node::OnPeerMessage(const env::PeerIdentity& from, proto::PeerMessage messa
 }
 
 void Node::OnRaft(const env::PeerIdentity& from, std::string_view bytes) {
+  liveness_->EndPolling();
   const auto batch = wire::SplitBatch(bytes);
   if (!batch.ok()) return refusals_.Note(from.node, batch.status().message());
   const LoopSet& loops = replicas_.loops();

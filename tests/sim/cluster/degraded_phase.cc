@@ -1,4 +1,4 @@
-// What a cluster still has to serve while a fault of its disks lasts.
+// What a cluster still has to serve while a fault of its disks lasts, or one comes to it at rest.
 #include <algorithm>
 #include <memory>
 
@@ -18,8 +18,26 @@ void World::DegradedPhase() {
     ProveEveryShard();
     AwaitEqualReplicas();  // Who still waits for a snapshot would be one more fault.
   }
+  if (options_.nodes >= 3) ProveRest();
   // A slow disk is found by its syncs, and a relaxed log has too few (decision 0088).
   if (options_.nodes >= 3 && !options_.relaxed) ProveSlowDisk();
+}
+
+// [liveness.polled]
+void World::ProveRest() {
+  events_.RunUntil(events_.now() + 1s);
+  const std::uint64_t pre_votes = watch_.pre_votes();
+  const std::uint64_t redials = network_.redials();
+  events_.RunUntil(events_.now() + Between(random_, 2s, 3s));
+  if (watch_.pre_votes() != pre_votes) Complain("liveness", "a cluster at rest begins an election");
+  if (network_.redials() != redials) Complain("liveness", "a cluster at rest doubts a link");
+  constexpr Duration kFreeze = 2s;
+  const MonotonicTime thaws_at = events_.now() + kFreeze;
+  SimulatedNode& node = *nodes_[random_.Below(options_.nodes)];
+  if (node.running()) node.Freeze(kFreeze);
+  ProveEveryShard();
+  events_.RunUntil(std::max(thaws_at, events_.now()) + 1s);
+  AwaitEqualReplicas();
 }
 
 // [liveness.slow-disk]

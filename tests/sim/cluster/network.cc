@@ -107,6 +107,9 @@ void Network::End(Wire* wire) {
     Port* to = FindProcess(call->reached);
     if (to == nullptr || !Reaches(wire->from, wire->to)) return;
     to->dials.End(wire->from, wire->lane, call->admission);
+    Unread& unread = to->unread[wire->from];
+    if (wire->lane != env::Lane::kLiveness || !unread.is_polled) return;
+    std::erase_if(unread.messages, [&call](const auto& one) { return one.call == call; });
   });
 }
 
@@ -237,6 +240,7 @@ void Network::Tell(Port* port, const char* what, std::function<void(env::Transpo
 void Network::Redial(NodeId from, NodeId to, env::Lane lane) {
   Wire& wire = WireOf(from, to, lane);
   if (wire.link == nullptr || events_->now() - wire.link->answered_at < kOneMoreAfter) return;
+  ++redials_;
   Suspect(&wire);
 }
 
@@ -298,10 +302,42 @@ void Network::Carry(Wire* wire, std::string message) {
               });
 }
 
+// [liveness.polled]
 void Network::Arrive(Wire* wire, const CallPtr& call, std::uint64_t number,
                      const std::string& message) {
+  if (wire->lane != env::Lane::kLiveness) return Deliver(wire, call, number, message);
+  Unread& unread = FindProcess(call->reached)->unread[wire->from];
+  unread.messages.push_back({wire, call, number, message});
+  unread.bytes += wire::kFrameHeaderBytes + message.size();
+  if (!unread.is_polled || unread.bytes >= env::kPolledBytesMax) Read(&unread);
+}
+
+void Network::Poll(NodeId by, NodeId from) {
+  Unread& unread = FindPort(by)->unread[from];
+  unread.is_polled = true;
+  Read(&unread);
+}
+
+void Network::EndPolling(NodeId by, NodeId from) {
+  Port* const port = FindPort(by);
+  if (port == nullptr) return;
+  Unread* const unread = &port->unread[from];
+  unread->is_polled = false;
+  if (unread->messages.empty()) return;
+  events_->At(events_->now(), port->station.process, "read", [this, unread] { Read(unread); });
+}
+
+void Network::Read(Unread* unread) {
+  unread->bytes = 0;
+  for (const auto& [wire, call, number, message] : std::exchange(unread->messages, {})) {
+    Deliver(wire, call, number, message);
+  }
+}
+
+void Network::Deliver(Wire* wire, const CallPtr& call, std::uint64_t number,
+                      const std::string& message) {
   Port* to = FindProcess(call->reached);
-  if (call->reset) return;
+  if (to == nullptr || call->reset) return;
   if (!to->dials.Hear(wire->from, wire->lane, call->admission, events_->now())) return;
   order_.OnDelivered({call->dialer, call->reached, wire->lane}, call->dial, number);
   to->station.events->OnMessage(call->dialer, wire->lane, message);

@@ -55,6 +55,9 @@ class Network {
             std::string message);
   /// The process doubts its connection.
   void Redial(NodeId from, NodeId to, env::Lane lane);
+  /// As env::Transport's, of the process `by`.
+  void Poll(NodeId by, NodeId from);
+  void EndPolling(NodeId by, NodeId from);
 
   /// Who answers at an address, if anybody: also a node that waits to be taken in.
   using WhoIsAt = std::function<std::optional<env::PeerIdentity>(const std::string& address)>;
@@ -62,6 +65,8 @@ class Network {
   void Identify(NodeId from, const std::string& address,
                 std::function<void(Result<env::PeerIdentity>)> then);
 
+  /// How often a process has doubted its connection to one that runs.
+  [[nodiscard]] std::uint64_t redials() const { return redials_; }
   /// What the checker of old copies needs to know.
   OldCopies& old_copies() { return old_copies_; }
 
@@ -117,11 +122,24 @@ class Network {
     /// Behind a cut, in order.
     std::deque<std::string> held;
   };
+  /// What has come from one peer on the liveness lane, and waits for a poll.
+  struct Unread {
+    struct Message {
+      Wire* wire;
+      CallPtr call;
+      std::uint64_t number;
+      std::string bytes;
+    };
+    bool is_polled = false;
+    std::vector<Message> messages;
+    std::size_t bytes = 0;
+  };
   struct Port {
     Station station;
     net::BootLedger ledger;
     net::DialLedger dials;
     std::set<NodeId> wants;
+    std::map<NodeId, Unread> unread;
   };
 
   Wire& WireOf(NodeId from, NodeId to, env::Lane lane);
@@ -148,6 +166,8 @@ class Network {
   void SuspectIfStuck(Wire* wire);
   void Carry(Wire* wire, std::string message);
   void Arrive(Wire* wire, const CallPtr& call, std::uint64_t number, const std::string& message);
+  void Deliver(Wire* wire, const CallPtr& call, std::uint64_t number, const std::string& message);
+  void Read(Unread* unread);
   /// The dialer learns that its connection is no more.
   void Reset(Wire* wire, const CallPtr& call);
   /// The connection ends on the dialer's side; the other side learns it soon.
@@ -163,6 +183,7 @@ class Network {
   std::map<NodeId, std::unique_ptr<Port>> ports_;
   std::map<std::pair<NodeId, NodeId>, std::array<Wire, 2>> wires_;
   std::set<std::pair<std::uint32_t, std::uint32_t>> cuts_;
+  std::uint64_t redials_ = 0;
 };
 
 /// One process's side of it.
@@ -177,6 +198,8 @@ class SimTransport final : public env::Transport {
     return network_->Send(self_, to, lane, dial, std::move(message).Join());
   }
   void Redial(NodeId to, env::Lane lane) override { network_->Redial(self_, to, lane); }
+  void Poll(NodeId from) override { network_->Poll(self_, from); }
+  void EndPolling(NodeId from) override { network_->EndPolling(self_, from); }
   void Identify(const std::string& address,
                 std::function<void(Result<env::PeerIdentity>)> then) override {
     network_->Identify(self_, address, std::move(then));

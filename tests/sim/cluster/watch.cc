@@ -37,6 +37,7 @@ void Watch::OnMessage(NodeId from, const env::PeerIdentity& to, std::string_view
     const Term term(sent.term());
     said_.OnMessage(from, sent);
     acknowledgements_.OnMessage(from, sent);
+    if (sent.vote_request().pre_vote()) ++pre_votes_;
     if (sent.has_append_request()) {
       elections_.OnLeads(from, shard, term);
       for (const proto::LogEntry& entry : sent.append_request().entries()) {

@@ -39,6 +39,8 @@ class Watch {
   void OnWiped(NodeId node);
 
   [[nodiscard]] std::uint64_t states_compared() const { return states_.compared(); }
+  /// How many requests for a pre-vote were sent.
+  [[nodiscard]] std::uint64_t pre_votes() const { return pre_votes_; }
   [[nodiscard]] const Moves& moves() const { return moves_; }
 
  private:
@@ -51,6 +53,7 @@ class Watch {
   LeaderCompleteness leaders_;
   StateMachineSafety states_;
   Moves moves_;
+  std::uint64_t pre_votes_ = 0;
 };
 
 }  // namespace ringfort::sim

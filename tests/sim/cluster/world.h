@@ -119,6 +119,8 @@ class World {
   void ProveStalledStore();
   void ProveExhaustedDisks();
   void ProveSlowDisk();
+  /// A cluster that nobody asks keeps its primaries and links, and outlives a node that freezes.
+  void ProveRest();
   /// To each shard and to the cluster map. It waits for no answer.
   void WriteEverywhere();
   /// All nodes of the cluster run, and every shard has all of its voters and no other replica.

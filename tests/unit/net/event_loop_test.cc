@@ -203,6 +203,26 @@ TEST(ATurn, RunsDeferredTasksThenWritesAndOnlyThenYields) {
   loop.Stop();
 }
 
+TEST(ATurn, EndsAfterTimersToo) {
+  EventLoop loop;
+  Mailbox<int> order;
+  const auto at_once = [&loop](env::Task task) {
+    RunOn(&loop, [&] { loop.RunAt(loop.Now(), std::move(task)); });
+  };
+  at_once([&] {
+    loop.Post([&] { order.Put(2); });
+    loop.DeferWrite([&] { order.Put(1); });
+  });
+  for (int i = 1; i <= 2; ++i) EXPECT_EQ(order.Next(), i) << "a write alone waits for nothing";
+  at_once([&] {
+    loop.DeferWrite([&] { order.Put(5); });
+    loop.Defer([&] { order.Put(4); });
+    loop.Post([&] { order.Put(3); });
+  });
+  for (int i = 3; i <= 5; ++i) EXPECT_EQ(order.Next(), i);
+  loop.Stop();
+}
+
 // [node.loops-take-turns]
 TEST(ALoop, LetsAskersTakeTurnsAndOtherTasksComeBetween) {
   EventLoop loop;

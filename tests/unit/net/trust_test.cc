@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 
+#include "base/random.h"
 #include "net/channel.h"
 #include "net/connection_group.h"
 #include "net/crowd.h"
@@ -31,16 +32,22 @@ class Within final : public PeerGate, public RequestHandler {
   explicit Within(EventLoop* loop) : loop_(loop) {}
   [[nodiscard]] EventLoop* control_loop() const override { return loop_; }
   Result<Admission> Admit(const PeerHello& /*hello*/,
-                          const std::shared_ptr<Connection>& /*connection*/) override {
+                          const std::shared_ptr<Connection>& connection) override {
+    peer = connection;
     return Admission{1};
   }
   void OnPeerMessage(const PeerHello& /*from*/, Admission /*admission*/,
-                     std::string_view /*message*/) override {}
+                     std::string_view message) override {
+    messages.Put(std::string(message));
+  }
   void OnPeerClosed(const PeerHello& /*from*/, Admission /*admission*/) override {}
   void OnRequests(std::span<IncomingRequest> batch) override {
     for (IncomingRequest& request : batch) requests.Put(std::move(request));
   }
   Mailbox<IncomingRequest> requests;
+  Mailbox<std::string> messages;
+  /// The last that was admitted. Of the control loop.
+  std::weak_ptr<Connection> peer;
 
  private:
   EventLoop* const loop_;
@@ -395,6 +402,89 @@ TEST_F(TrustTest, ARevocationCountsForAPeerOnItsWayToTheControlLoop) {
   });
   EXPECT_THAT(events_.Next(), testing::Optional(HasSubstr("not taken any more")));
 }
+
+/// Node 2 has dialed; with TLS where the parameter says so.
+class APeersConnection : public TrustTest, public testing::WithParamInterface<bool> {
+ protected:
+  void SetUp() override {
+    TrustTest::SetUp();
+    Connection::Options options;
+    GetParam() ? OpenWithTls() : Open({});
+    if (GetParam()) options.credentials = *tls::Credentials::Load(Make(auth::Role::kNode, "2"));
+    const auto stranger = std::make_shared<Stranger>(HelloOfNode(2), nullptr);
+    dialed_ = std::make_shared<Connection>(&loop_, &group_, stranger, options);
+    RunOn(&loop_, [this] { dialed_->Dial({"127.0.0.1", port_}, kPatience, kPatience); });
+    ASSERT_TRUE(stranger->answer.Next().value().ok());
+  }
+
+  /// Returns when the other side's socket has it, and its loop has had a turn.
+  void Send(const std::string& message) {
+    ASSERT_EQ(dialed_->Send(FrameType::kPeer, 0, message), Sent::kQueued);
+    ASSERT_TRUE(Eventually([this] { return dialed_->waiting_bytes() == 0; }));
+    for (int turn = 0; turn < 10; ++turn) RunOn(&control_loop_, [] {});
+  }
+  void Call(void (Connection::*call)()) {
+    RunOn(&control_loop_, [&] { (*within_.peer.lock().*call)(); });
+  }
+
+  std::shared_ptr<Connection> dialed_;
+};
+
+// [liveness.polled]
+TEST_P(APeersConnection, ThatIsPolledKeepsALittleUntilItIsAskedAndLosesItAtItsEnd) {
+  Call(&Connection::Poll);
+  Send("one");
+  Send("two");
+  EXPECT_TRUE(within_.messages.empty());
+  Call(&Connection::Poll);
+  ASSERT_FALSE(within_.messages.empty());
+  EXPECT_EQ(within_.messages.Next(), "one");
+  EXPECT_EQ(within_.messages.Next(), "two");
+
+  const std::string much(env::kPolledBytesMax, 'm');
+  Send(much);
+  EXPECT_EQ(within_.messages.Next(), much);
+
+  Send("three");
+  EXPECT_TRUE(within_.messages.empty());
+  Call(&Connection::EndPolling);
+  EXPECT_EQ(within_.messages.Next(), "three");
+  Send("four");
+  EXPECT_EQ(within_.messages.Next(), "four");
+
+  Call(&Connection::Poll);
+  Send("five");
+  dialed_->Close({Code::kCancelled, "its process ends"});
+  EXPECT_TRUE(Eventually([this] { return listener_->counters().open_connections == 0; }));
+  EXPECT_TRUE(within_.messages.empty());
+}
+
+// Far more than a socket holds, or one system call takes. The reader polls in between.
+TEST_P(APeersConnection, CarriesRopesOfManyPartsWhole) {
+  Random random(1);
+  std::vector<std::string> sent;
+  RunOn(&control_loop_, [&] {
+    for (int message = 0; message < 12; ++message) {
+      ByteRope rope;
+      for (std::uint64_t parts = random.Below(3000); parts > 0; --parts) {
+        rope.own().append(random.Below(50), static_cast<char>(random.Next()));
+        const std::size_t bytes = random.Below(random.OneIn(100) ? 100'000 : 8 << message % 9);
+        rope.Append(SharedBytes(std::string(bytes, static_cast<char>(random.Next()))));
+      }
+      sent.push_back(ByteRope(rope).Join());
+      ASSERT_EQ(dialed_->Send(FrameType::kPeer, 0, std::move(rope)), Sent::kQueued);
+    }
+  });
+  for (const std::string& message : sent) {
+    EXPECT_TRUE(Eventually([this] {
+      Call(&Connection::Poll);
+      return !within_.messages.empty();
+    }));
+    ASSERT_TRUE(within_.messages.Next() == message);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(PlainOrTls, APeersConnection, testing::Bool());
 
 // 10,000 at once held the loops for longer than an election timeout.
 TEST_F(TrustTest, NewFilesAreHeldAgainstOneConnectionAfterTheOther) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -121,6 +122,11 @@ class NotingTransport final : public env::Transport {
     return carried && Send(to, lane, std::move(message).Join());
   }
   void Redial(NodeId to, env::Lane lane) override { redialed.emplace_back(to, lane); }
+  void Poll(NodeId from) override {
+    polled.insert(from);
+    if (const auto waiting = unread.extract(from)) waiting.mapped()();
+  }
+  void EndPolling(NodeId from) override { polled.erase(from); }
   void Identify(const std::string& /*address*/,
                 std::function<void(Result<env::PeerIdentity>)> then) override {
     if (held_identifications) return held_identifications->push_back(std::move(then));
@@ -139,6 +145,9 @@ class NotingTransport final : public env::Transport {
   /// The connections that carry the bulk lanes; of nodes that are not here, any.
   std::map<NodeId, env::DialNumber> links;
   std::vector<std::pair<NodeId, env::Lane>> redialed;
+  std::set<NodeId> polled;
+  /// What the next Poll of that peer does.
+  std::map<NodeId, std::function<void()>> unread;
   /// Once there is this list, Identify leaves its answers to the test.
   std::optional<std::vector<std::function<void(Result<env::PeerIdentity>)>>> held_identifications;
 };

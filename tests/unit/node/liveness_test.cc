@@ -547,6 +547,122 @@ TEST_F(LivenessTest, OnlyANearPeerMayHoldItsAnswer) {
   EXPECT_EQ(NextBeat(3).hold_max_ms(), 0U);
 }
 
+/// [liveness.polled]. Node 2 is near, and lets its answers wait; its last beat has just begun to
+/// poll it.
+class PollingLiveness : public LivenessTest {
+ protected:
+  void SetUp() override {
+    LivenessTest::SetUp();
+    liveness_->Start();
+    const proto::Heartbeat first = NextBeat(2);
+    loop_.Pass(1ms);
+    liveness_->OnAck(Peer(2), AckOf(first));
+    Answer(Beat(1, 1, Leads{}));
+    loop_.Pass(49ms);
+    ASSERT_THAT(transport_.polled, IsEmpty());
+    liveness_->OnHeartbeat(Peer(2), Patient(2));
+    last_ = NextBeat(2);
+    ASSERT_THAT(transport_.polled, ElementsAre(NodeId(2)));
+  }
+  static proto::Heartbeat Patient(std::uint64_t sequence) {
+    proto::Heartbeat heartbeat = Beat(sequence, 1);
+    heartbeat.set_hold_max_ms(50);
+    return heartbeat;
+  }
+  void LetWait(const proto::Heartbeat& heartbeat) {
+    transport_.unread[NodeId(2)] = [=, this] { liveness_->OnHeartbeat(Peer(2), heartbeat); };
+  }
+  /// For so many beats, the answer to each heartbeat comes `round_trip` after it. One that may wait
+  /// does so for an interval, and then for the poll.
+  void Answered(int beats, Duration round_trip) {
+    for (; beats > 0; --beats) {
+      const MonotonicTime left = loop_.Now();
+      proto::HeartbeatAck ack = AckOf(last_);
+      if (last_.hold_max_ms() > 0) ack.set_held_us(50'000);
+      loop_.RunAt(left + round_trip + std::chrono::microseconds(ack.held_us()), [=, this] {
+        const auto hear = [=, this] { liveness_->OnAck(Peer(2), ack); };
+        if (!transport_.polled.contains(NodeId(2))) return hear();
+        transport_.unread[NodeId(2)] = hear;
+      });
+      last_ = NextBeat(2);
+      unpolled_beats_ += transport_.polled.empty() ? 1 : 0;
+    }
+  }
+
+  proto::Heartbeat last_;
+  int unpolled_beats_ = 0;
+};
+
+// [lease.sent-not-received]: nobody knows when it came.
+TEST_F(PollingLiveness, PromisesFromThePollOnAndAnswersInTheSameBeat) {
+  LetWait(Patient(3));
+  loop_.Pass(50ms);
+  EXPECT_EQ(liveness_->PromisedUntil(NodeId(2)), loop_.Now() + 200ms);
+  const auto acks = transport_.Take(Kind::kHeartbeatAck);
+  ASSERT_THAT(acks, SizeIs(1));
+  EXPECT_EQ(acks[0].message.heartbeat_ack().sequence(), 3U);
+  EXPECT_EQ(acks[0].message.heartbeat_ack().held_us(), 50'000U);
+  EXPECT_THAT(transport_.polled, SizeIs(1));
+}
+
+TEST_F(PollingLiveness, EndsWithTheHeartbeatThatCannotWait) {
+  LetWait(Beat(3, 1));
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.Take(Kind::kHeartbeatAck), SizeIs(1));
+  EXPECT_THAT(transport_.polled, IsEmpty());
+}
+
+TEST_F(PollingLiveness, EndsAtOnceWithANewRoleOrAStop) {
+  liveness_->SetLeads(ShardId(0), Term(1), {NodeId(3)});
+  loop_.Pass(0ms);
+  EXPECT_THAT(transport_.polled, IsEmpty());
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.polled, SizeIs(1));
+  liveness_->Stop();
+  EXPECT_THAT(transport_.polled, IsEmpty());
+}
+
+// The questions of nodes that stop have to be heard in the order in which they were asked.
+TEST_F(PollingLiveness, EndsWhereEitherNodeIsAboutToStop) {
+  proto::Heartbeat leaving = Patient(3);
+  leaving.set_shutting_down(true);
+  LetWait(leaving);
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.polled, IsEmpty());
+  liveness_->OnHeartbeat(Peer(2), Patient(4));
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.polled, SizeIs(1));
+  liveness_->Leave();
+  EXPECT_THAT(transport_.polled, IsEmpty());
+  loop_.Pass(50ms);
+  EXPECT_THAT(transport_.polled, IsEmpty());
+}
+
+// Or an idle shard would fail over later than a busy one.
+TEST_F(PollingLiveness, CountsSilenceFromTheEarliestArrival) {
+  transport_.unread[NodeId(2)] = [this] { liveness_->OnAck(Peer(2), AckOf(last_)); };
+  loop_.Pass(ShardLoopOptions().peer_unheard_max);
+  EXPECT_TRUE(loops_[0]->IsHeard(NodeId(2)));
+  loop_.Pass(1ms);
+  EXPECT_FALSE(loops_[0]->IsHeard(NodeId(2)));
+}
+
+TEST_F(PollingLiveness, TakesNoWaitForARoundTripNorForADeadLink) {
+  Answered(200, 1ms);
+  EXPECT_EQ(liveness_->RoundTripTo(NodeId(2)), 1ms);
+  EXPECT_EQ(unpolled_beats_, 4) << "two in five seconds";
+  EXPECT_THAT(transport_.redialed, testing::Not(testing::Contains(Pair(NodeId(2), testing::_))));
+}
+
+// Its leases would end before they are renewed.
+TEST_F(PollingLiveness, EndsWhereThePeerIsFarByNow) {
+  Answered(200, 45ms);
+  unpolled_beats_ = 0;
+  Answered(20, 45ms);
+  EXPECT_EQ(unpolled_beats_, 20);
+  EXPECT_GT(liveness_->RoundTripTo(NodeId(2)), 40ms);
+}
+
 // [liveness.inbox]
 TEST_F(LivenessTest, HeartbeatsAndTheirAnswersWakeNoLoop) {
   liveness_->Start();
