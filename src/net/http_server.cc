@@ -298,7 +298,7 @@ void HttpServer::TakeNoMore() {
 
 void HttpServer::Repeat(Duration pause, env::Task task) {
   loop_.Post([this, pause, task = std::move(task)] mutable {
-    loop_.RunAt(loop_.Now() + pause, [this, pause, task = std::move(task)] mutable {
+    loop_.RunAt(NextMultiple(loop_.Now(), pause), [this, pause, task = std::move(task)] mutable {
       task();
       Repeat(pause, std::move(task));
     });

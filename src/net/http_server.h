@@ -75,7 +75,8 @@ class HttpServer {
   /// stopping. Replies may still come.
   void TakeNoMore();
 
-  /// Runs the task on the server's thread, again and again, for as long as the server is there.
+  /// Runs the task on the server's thread at each multiple of `pause`, for as long as the server is
+  /// there.
   void Repeat(Duration pause, env::Task task);
 
   /// The port that it listens on, also where 0 was asked for.

@@ -13,6 +13,10 @@ namespace {
 /// Also at a replica that nobody asks, the mean of its load falls, and a compaction may meet
 /// damage.
 constexpr Duration kLookPauseMax = std::chrono::seconds(5);
+/// Below that load of all replicas, a thousandth of a processor, their figures hardly change. Only
+/// so often are they read then.
+constexpr std::uint64_t kLoadAtRestNs = 1'000'000;
+constexpr Duration kFiguresPauseAtRest = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -31,9 +35,20 @@ void Reporter::Answer(NodeId primary, const proto::MetaHeartbeat& heartbeat,
   const bool is_idle =
       activity == activity_ &&
       std::ranges::none_of(loops_, [now](const ShardLoop* loop) { return loop->Hangs(now); });
-  if (is_same && adds && is_idle && now < looked_at_ + kLookPauseMax) return send(NextReport(adds));
+  const bool is_known = is_same && adds && is_idle;
+  if (is_known && now < looked_at_ + kLookPauseMax) return send(NextReport(adds));
   looking_ = true;
   looked_at_ = now;
+  const bool is_at_rest = is_known && totals_.ready && totals_.load_ns < kLoadAtRestNs;
+  if (is_at_rest && now < figures_at_ + kFiguresPauseAtRest) {
+    // What a replica notices is activity: the next heartbeat gets its figures.
+    return GatherReplicas<Look>(control_, loops_, Notice,
+                                [this, send = std::move(send)](const std::vector<Look>&) {
+                                  looking_ = false;
+                                  send(NextReport(/*adds=*/true));
+                                });
+  }
+  figures_at_ = now;
   activity_ = activity;
   GatherReplicas<Look>(control_, loops_, LookAt,
                        [this, adds, send = std::move(send)](std::vector<Look> looks) {
@@ -44,10 +59,14 @@ void Reporter::Answer(NodeId primary, const proto::MetaHeartbeat& heartbeat,
                        });
 }
 
-void Reporter::LookAt(ShardLoop& loop, replica::Replica& replica, Look* look) {
-  const MonotonicTime now = loop.Now();
+void Reporter::Notice(ShardLoop& loop, replica::Replica& replica, Look* /*look*/) {
   replica.NoticeDamage();
-  replica.NoticeEnds(now);
+  replica.NoticeEnds(loop.Now());
+}
+
+void Reporter::LookAt(ShardLoop& loop, replica::Replica& replica, Look* look) {
+  Notice(loop, replica, look);
+  const MonotonicTime now = loop.Now();
   ++look->replicas;
   look->data_bytes += replica.DataBytes(now);
   look->load_ns += replica.Load(now);

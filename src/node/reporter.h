@@ -41,6 +41,8 @@ class Reporter {
 
     void Add(Look other);
   };
+  /// Has the replica find what nobody tells it. LookAt also reads its figures.
+  static void Notice(ShardLoop& loop, replica::Replica& replica, Look* look);
   static void LookAt(ShardLoop& loop, replica::Replica& replica, Look* look);
   /// The next one, without shards.
   proto::NodeReport NextReport(bool adds);
@@ -49,8 +51,11 @@ class Reporter {
   env::Loop* const control_;
   const std::vector<ShardLoop*> loops_;
   bool looking_ = false;
-  /// Of the last look: when it began, the loops' activity before it, and what it found.
+  /// When the last look began.
   MonotonicTime looked_at_ = kNever;
+  /// Of the last that read figures: when it began, the loops' activity before it, and what it
+  /// found.
+  MonotonicTime figures_at_ = kNever;
   std::uint64_t activity_ = 0;
   Totals totals_;
   /// To whom the reports of now go.
