@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/claims.h"
+#include "wire/heartbeat_codec.h"
 
 namespace ringfort::node {
 namespace {
@@ -284,45 +285,48 @@ bool Liveness::CanWaitFor(const Peer& peer, MonotonicTime now) const {
          std::ranges::all_of(services_.loops, &ShardLoop::is_idle);
 }
 
+void Liveness::SendAck(NodeId to, const proto::HeartbeatAck& ack) const {
+  services_.transport->Send(to, env::Lane::kLiveness, wire::EncodePeerMessage(ack));
+}
+
 void Liveness::SendHeldAck(Peer* peer) {
-  std::optional<proto::PeerMessage> message = std::exchange(peer->held_ack, std::nullopt);
-  if (!message) return;
-  message->mutable_heartbeat_ack()->set_held_us(
+  if (!peer->held_ack) return;
+  peer->held_ack->set_held_us(
       CountOf<std::chrono::microseconds>(services_.control->Now() - peer->held_at));
-  services_.transport->Send(peer->node, env::Lane::kLiveness, message->SerializeAsString());
+  SendAck(peer->node, *peer->held_ack);
+  peer->held_ack.reset();
 }
 
 void Liveness::SendTo(Peer* peer, std::uint64_t wall_us) {
   SendHeldAck(peer);
   // The lease counts from here: before the message can leave.
   const MonotonicTime now = services_.control->Now();
-  proto::PeerMessage message;
-  proto::Heartbeat* heartbeat = message.mutable_heartbeat();
-  heartbeat->set_sequence(++peer->sequence);
-  heartbeat->set_promise_ms(CountOf<std::chrono::milliseconds>(options_.lease));
-  heartbeat->set_disk_room(static_cast<std::uint32_t>(services_.own_room()));
-  heartbeat->set_list_version(peer->version);
-  heartbeat->set_shutting_down(shutting_down_);
-  heartbeat->set_wall_us(wall_us);
-  heartbeat->set_log_wait_ms(CountOf<std::chrono::milliseconds>(stall_limit_.own_wait()));
+  proto::Heartbeat heartbeat;
+  heartbeat.set_sequence(++peer->sequence);
+  heartbeat.set_promise_ms(CountOf<std::chrono::milliseconds>(options_.lease));
+  heartbeat.set_disk_room(static_cast<std::uint32_t>(services_.own_room()));
+  heartbeat.set_list_version(peer->version);
+  heartbeat.set_shutting_down(shutting_down_);
+  heartbeat.set_wall_us(wall_us);
+  heartbeat.set_log_wait_ms(CountOf<std::chrono::milliseconds>(stall_limit_.own_wait()));
   if (peer->acknowledged_version != peer->version) {
-    heartbeat->set_has_list(true);
+    heartbeat.set_has_list(true);
     for (const auto& [shard, term] : *peer->list) {
-      proto::LedShard* led = heartbeat->add_leads();
+      proto::LedShard* led = heartbeat.add_leads();
       led->set_shard(shard.value());
       led->set_term(term.value());
     }
   } else if (CanWaitFor(*peer, now)) {
-    heartbeat->set_hold_max_ms(CountOf<std::chrono::milliseconds>(options_.interval));
+    heartbeat.set_hold_max_ms(CountOf<std::chrono::milliseconds>(options_.interval));
   }
   const Duration timeout = kLeasesOfATimeout * options_.lease;
   const std::size_t most = kSentMax + static_cast<std::size_t>(timeout / options_.interval);
   // Each new role sends one: the oldest may still be answered in time.
   if (peer->sent.size() >= most && now - peer->sent.front().at > timeout) peer->sent.pop_front();
   if (peer->sent.size() < most) {
-    peer->sent.push_back({peer->sequence, now, peer->list, heartbeat->hold_max_ms() > 0});
+    peer->sent.push_back({peer->sequence, now, peer->list, heartbeat.hold_max_ms() > 0});
   }
-  services_.transport->Send(peer->node, env::Lane::kLiveness, message.SerializeAsString());
+  services_.transport->Send(peer->node, env::Lane::kLiveness, wire::EncodePeerMessage(heartbeat));
 }
 
 bool Liveness::IsCredibleTerm(ShardId shard, Term term) const {
@@ -407,27 +411,25 @@ void Liveness::OnHeartbeat(const env::PeerIdentity& from, const proto::Heartbeat
   if (until > peer->promised_until_ns.load()) peer->promised_until_ns.store(until);
 
   peer->held_ack.reset();  // The new one says more.
-  proto::PeerMessage message;
-  proto::HeartbeatAck* ack = message.mutable_heartbeat_ack();
-  ack->set_sequence(heartbeat.sequence());
-  ack->set_boot(from.boot.value());
-  ack->set_list_version(heartbeat.list_version());
+  proto::HeartbeatAck ack;
+  ack.set_sequence(heartbeat.sequence());
+  ack.set_boot(from.boot.value());
+  ack.set_list_version(heartbeat.list_version());
   const MonotonicTime arrived = EarliestArrival(*peer, now);
-  ack->set_held_us(CountOf<std::chrono::microseconds>(now - arrived));
+  ack.set_held_us(CountOf<std::chrono::microseconds>(now - arrived));
   peer->shutting_down = heartbeat.shutting_down();
   peer->lets_hold = options_.interval <= std::chrono::milliseconds(heartbeat.hold_max_ms());
   if (heartbeat.has_list()) TakeList(peer, from, heartbeat);
   if (peer->their_boot != from.boot || peer->their_version != heartbeat.list_version()) {
-    ack->set_needs_list(true);
-    services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
-    return;
+    ack.set_needs_list(true);
+    return SendAck(from.node, ack);
   }
-  const List named = NameNotFollowed(peer, now, ack);
+  const List named = NameNotFollowed(peer, now, &ack);
   if (named->empty() && peer->lets_hold) {
-    peer->held_ack = std::move(message);
+    peer->held_ack = std::move(ack);
     peer->held_at = arrived;
   } else {
-    services_.transport->Send(from.node, env::Lane::kLiveness, message.SerializeAsString());
+    SendAck(from.node, ack);
   }
   OnLoops([node = from.node, arrived, list = peer->their_list,
            named](ShardLoop& loop) { loop.OnHeartbeat(node, arrived, list, named); },

@@ -150,7 +150,7 @@ class Liveness {
     /// The list of which every shard was followed, and LivenessCells::changes() before that look.
     std::pair<List, std::uint64_t> all_followed;
     /// The answer to its newest heartbeat, while it waits for ours, and since when.
-    std::optional<proto::PeerMessage> held_ack;
+    std::optional<proto::HeartbeatAck> held_ack;
     MonotonicTime held_at = kNever;
     /// Its newest heartbeat lets the answer wait for an interval of ours.
     bool lets_hold = false;
@@ -188,6 +188,7 @@ class Liveness {
   [[nodiscard]] bool CanWaitFor(const Peer& peer, MonotonicTime now) const;
   /// When a message that is heard now has arrived at the earliest, unless this node stood still.
   [[nodiscard]] MonotonicTime EarliestArrival(const Peer& peer, MonotonicTime now) const;
+  void SendAck(NodeId to, const proto::HeartbeatAck& ack) const;
   void SendHeldAck(Peer* peer);
   void RebuildLists(MonotonicTime now);
   [[nodiscard]] std::vector<bool> HangingLoops(MonotonicTime now) const;

@@ -8,6 +8,7 @@
 #include "node/node.h"
 #include "raft/members.h"
 #include "wire/command_codec.h"
+#include "wire/heartbeat_codec.h"
 #include "wire/peer_parts.h"
 #include "wire/raft_batch.h"
 
@@ -125,8 +126,11 @@ void Node::OnMessage(const env::PeerIdentity& from, env::Lane lane, std::string_
   if (!wire::IsPeerMessageSmall(bytes)) {
     return refusals_.Note(from.node, "a message of more parts than there can be");
   }
-  const bool is_raft = wire::IsBatch(bytes);  // Then it is read in place, and `message` is empty.
-  if (!is_raft && !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+  // These two are read in place, and `message` stays empty.
+  const bool is_raft = wire::IsBatch(bytes);
+  const wire::LivenessMessage beat = wire::DecodeLiveness(bytes);
+  const bool is_other = !is_raft && std::holds_alternative<std::monostate>(beat);
+  if (is_other && !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return refusals_.Note(from.node, "a message that cannot be read");
   }
   if (OnBootstrap(from, message)) return;
@@ -146,6 +150,12 @@ void Node::OnMessage(const env::PeerIdentity& from, env::Lane lane, std::string_
     return;
   }
   if (!CountsNow(from, lane, bytes)) return;
+  if (const auto* heartbeat = std::get_if<proto::Heartbeat>(&beat)) {
+    return liveness_->OnHeartbeat(from, *heartbeat);
+  }
+  if (const auto* ack = std::get_if<proto::HeartbeatAck>(&beat)) {
+    return liveness_->OnAck(from, *ack);
+  }
   is_raft ? OnRaft(from, bytes) : OnPeerMessage(from, std::move(message));
 }
 

@@ -14,6 +14,7 @@
 #include "wire/command_codec.h"
 #include "wire/envelope.h"
 #include "wire/frame.h"
+#include "wire/heartbeat_codec.h"
 #include "wire/map_codec.h"
 #include "wire/raft_batch.h"
 #include "wire/raft_codec.h"
@@ -38,6 +39,7 @@ void TakePayload(std::string_view payload) {
       RF_CHECK(EncodeCommand(DecodeCommand(again.view()).value()) == again);
     }
   }
+  static_cast<void>(DecodeLiveness(payload));
   proto::Members members;
   if (members.ParseFromString(bytes)) static_cast<void>(DecodeMembers(members));
   proto::Response response;
