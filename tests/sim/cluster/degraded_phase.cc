@@ -43,11 +43,22 @@ void World::ProveRest() {
 // [liveness.slow-disk]
 void World::ProveSlowDisk() {
   constexpr Duration kSync = 200ms;
-  nodes_[random_.Below(options_.nodes)]->SetDisk(kSync, kSync + 10ms);
+  // Nobody waits for the disk of a node that leads nothing, or only what it is about to give back.
+  const auto leading = std::make_shared<std::vector<SimulatedNode*>>();
+  AskEveryStatus([leading](SimulatedNode* node, const proto::NodeStatus& status) {
+    const auto is_its_own = [node](const proto::ReplicaStatus& one) {
+      return one.role() == proto::ReplicaStatus::PRIMARY &&
+             node->node().map()->PreferredPrimary(ShardId(one.shard())) == node->id();
+    };
+    if (std::ranges::any_of(status.replicas(), is_its_own)) leading->push_back(node);
+  });
+  if (leading->empty()) leading->push_back(nodes_[random_.Below(options_.nodes)].get());
+  leading->at(random_.Below(leading->size()))->SetDisk(kSync, kSync + 10ms);
   for (int round = 0; round < 20; ++round) {
     const MonotonicTime begin = events_.now();
     ProveEveryShard();
-    if (events_.now() - begin < kSync) return;
+    // A blocking Sync of the simulated log cuts the wait for a sync short.
+    if (events_.now() - begin < kSync / 4) return;
     events_.RunUntil(events_.now() + 300ms);
   }
   Complain("liveness", "writes go on waiting for one slow disk");
@@ -55,6 +66,16 @@ void World::ProveSlowDisk() {
 
 // [liveness.stalled-apply]
 void World::ProveStalledStore() {
+  // A primary that sends a snapshot may keep its role far longer. Between two steps of a move all
+  // shards look whole. Not every move ends: an operator may have paused them.
+  const auto knows_of_moves = [](const auto& node) {
+    return node->running() && node->node().has_record() && !node->node().map()->moves.empty();
+  };
+  const auto is_at_rest = [&] { return std::ranges::none_of(nodes_, knows_of_moves); };
+  if (!is_at_rest()) {
+    events_.RunUntil(events_.now() + 20s, is_at_rest);
+    AwaitEqualReplicas();
+  }
   SimulatedNode& node = *nodes_[random_.Below(options_.nodes)];
   node.SetStoreStalled(true);
   for (int i = 0; i < 3; ++i) {

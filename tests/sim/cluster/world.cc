@@ -400,20 +400,27 @@ void World::AwaitEqualReplicas() {
                                : "a shard does not get all of its voters though all is well");
 }
 
-// For who reads the trace of a run that did not end well.
-void World::SayWhere() {
+void World::AskEveryStatus(
+    const std::function<void(SimulatedNode*, const proto::NodeStatus&)>& take) {
   for (const auto& node : nodes_) {
     if (!node->running()) continue;
     std::vector<node::Incoming> batch(1);
     batch[0].request.mutable_get_node_status();
     batch[0].request.set_timeout_ms(1000);
-    batch[0].reply = [this, who = node->id().value()](const proto::Response& response) {
-      for (const proto::ReplicaStatus& one : response.node_status().replicas()) Say(who, one);
-      Say(who, response.node_status().meta_replica());
+    batch[0].reply = [take, who = node.get()](const proto::Response& response) {
+      take(who, response.node_status());
     };
     node->node().Handle(std::move(batch));
   }
   events_.RunUntil(events_.now() + 1s);
+}
+
+// For who reads the trace of a run that did not end well.
+void World::SayWhere() {
+  AskEveryStatus([this](const SimulatedNode* node, const proto::NodeStatus& status) {
+    for (const proto::ReplicaStatus& one : status.replicas()) Say(node->id().value(), one);
+    Say(node->id().value(), status.meta_replica());
+  });
 }
 
 void World::Say(std::uint32_t who, const proto::ReplicaStatus& replica) {

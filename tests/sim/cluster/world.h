@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -111,6 +112,8 @@ class World {
   void ComplainUnserved(const Operation& operation);
   void ReadBackOnceKeys();
   void AwaitEqualReplicas();
+  /// Of each node that runs, and lets a second pass. An answer may come after that.
+  void AskEveryStatus(const std::function<void(SimulatedNode*, const proto::NodeStatus&)>& take);
   /// Majorities are lost, and shards begun anew: nothing of before is lost, and then all is as
   /// ever.
   void RecoveryPhase();
