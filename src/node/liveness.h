@@ -201,7 +201,18 @@ class Liveness {
   void TakeList(Peer* peer, const env::PeerIdentity& from, const proto::Heartbeat& heartbeat);
   /// Runs `call(ShardLoop&)` on every shard loop, to whose inbox it comes by `deliver`.
   template <typename Call>
-  void OnLoops(const Call& call, void (Inbox::*deliver)(env::Task) = &Inbox::Post);
+  void OnLoops(const Call& call, void (Inbox::*deliver)(env::Task) = &Inbox::Post) {
+    for (ShardLoop* loop : services_.loops) {
+      (loop->inbox().*deliver)([loop, call] { call(*loop); });
+    }
+  }
+  /// The empty list. One object, so that "nobody again" is seen without a look inside.
+  static const List& Nobody();
+  /// For a field of a heartbeat or its answer.
+  template <typename Unit>
+  static std::uint32_t CountOf(Duration duration) {
+    return static_cast<std::uint32_t>(std::chrono::duration_cast<Unit>(duration).count());
+  }
 
   const LivenessOptions options_;
   const NodeId self_;
