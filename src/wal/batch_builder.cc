@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/check.h"
 
 namespace ringfort::wal {
 namespace {
@@ -16,6 +17,7 @@ bool StaysInPlace(const Record& record) {
 }  // namespace
 
 void BatchBuilder::Start(std::uint64_t seed) {
+  RF_CHECK(unwritten_.empty()) << "a batch after a failed write [log.failed-sync]";
   bytes_.assign(kBatchHeaderBytes, '\0');
   size_bytes_ = kBatchHeaderBytes;
   seed_ = seed;
