@@ -21,6 +21,8 @@ constexpr int kRoundsPerFlush = 10;
 constexpr int kRewritesPerFlush = 3;
 constexpr int kTrimsPerRound = 16;
 constexpr std::uint64_t kLooksPerRoundMax = 64;
+// Of one task for a loop. A task for each would wake an idle loop thousands of times.
+constexpr std::size_t kCutsOfATask = 64;
 // A shard without a majority may never replay.
 constexpr Duration kReplayWaitMax = std::chrono::seconds(10);
 
@@ -28,6 +30,30 @@ constexpr Duration kReplayWaitMax = std::chrono::seconds(10);
 bool KeepsWhatIsFlushed(const LogCompactor::Kept& kept) {
   const Result<storage::Applied> flushed = kept.data->flushed_applied();
   return flushed.ok() && flushed->index > kept.log_base;
+}
+
+/// The arguments of Replica::CompactLog, for the replica that has these data.
+struct Cut {
+  ShardLoop* loop;
+  ShardId shard;
+  const storage::ShardData* data;
+  LogIndex flushed;
+  bool pressed;
+};
+
+/// They are all of one loop. Leaves `cuts` empty.
+void PostCuts(std::vector<Cut>* cuts) {
+  if (cuts->empty()) return;
+  env::Loop* const loop = cuts->front().loop->loop();
+  loop->Post([cuts = std::exchange(*cuts, {})] {
+    for (const Cut& cut : cuts) {
+      replica::Replica* replica = cut.loop->Find(cut.shard);
+      // A snapshot may have put other data in their place meanwhile.
+      if (replica != nullptr && replica->data().get() == cut.data) {
+        replica->CompactLog(cut.flushed, cut.pressed);
+      }
+    }
+  });
 }
 
 }  // namespace
@@ -124,9 +150,12 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
   const std::size_t flushes_max = std::max(kFlushesPerRound, shards.size() / kShareFlushedPerRound);
   std::size_t flushes = 0;
   std::map<ShardId, int> before = std::exchange(pressed_, {});
+  std::vector<Cut> cuts;
   for (const Kept& kept : shards) {
     if (stopped_) return Status::Ok();
-    const bool pressed = cut_regardless.contains(kept.shard);
+    const bool is_other_loop = !cuts.empty() && cuts.front().loop != kept.loop;
+    // With a full log a flush may follow, and need the room that a cut makes.
+    if (full || is_other_loop || cuts.size() == kCutsOfATask) PostCuts(&cuts);
     if (holders.contains(kept.shard)) {
       int& rounds = pressed_[kept.shard] = before[kept.shard];
       if (rounds % kRoundsPerFlush != 0) {
@@ -158,15 +187,10 @@ Status LogCompactor::FlushAndCompact(const Shards& shards) {
       continue;
     }
     if (!flushed.ok()) return flushed.status();
-    kept.loop->loop()->Post([loop = kept.loop, shard = kept.shard, data = kept.data.get(),
-                             index = flushed->index, pressed] {
-      replica::Replica* replica = loop->Find(shard);
-      // A snapshot may have put other data in their place meanwhile.
-      if (replica != nullptr && replica->data().get() == data) {
-        replica->CompactLog(index, pressed);
-      }
-    });
+    const bool pressed = cut_regardless.contains(kept.shard);
+    cuts.push_back({kept.loop, kept.shard, kept.data.get(), flushed->index, pressed});
   }
+  PostCuts(&cuts);
   int trims = full ? 0 : kTrimsPerRound;
   return TrimLog(log_, options_.log_bytes_max, [&] { return !stopped_ && trims-- > 0; });
 }

@@ -111,6 +111,20 @@ TEST_F(LogCompactorTest, ALongerLogIsCutWithoutFlushing) {
   EXPECT_THAT(Flushes(), ElementsAre(0));
 }
 
+TEST_F(LogCompactorTest, ManyCutsWakeTheirLoopSeldom) {
+  LogCompactor::Shards kept;
+  for (std::uint32_t i = 0; i < 130; ++i) {
+    kept.push_back({ShardId(i), std::make_shared<CountedData>(), &other_.shards()});
+  }
+  log_.usage_now = {251, {ShardId(0)}};
+  other_.loop().RunTasks();
+  Start(1, kept);  // That one is of another loop.
+  loop_.RunTasks();
+  int tasks = 0;
+  while (other_.loop().RunTask()) ++tasks;
+  EXPECT_EQ(tasks, 3);
+}
+
 // [log.trim]. Here the segment stays all the same, as when the entries change meanwhile.
 TEST_F(LogCompactorTest, AFewEntriesInTheOldestSegmentAreWrittenAgainOnceARound) {
   log_.usage_now = {
