@@ -47,6 +47,8 @@ class Loop : public Executor {
   /// processor they run first, for about 2 ms at most; else nothing is waited for. Later
   /// tasks may overtake it. On this loop's thread.
   virtual void PostAfterOthers(Task task) { Post(std::move(task)); }
+  /// A hint: what those tasks wait for has arrived. On this loop's thread.
+  virtual void EndWaitForOthers() {}
   /// True only inside one of this loop's tasks: what is meant for it may then be done at once. A
   /// loop that cannot tell says no. Thread-safe.
   [[nodiscard]] virtual bool on_thread() const { return false; }

@@ -42,6 +42,8 @@ class EventLoop final : public env::Loop {
   void PostFor(const void* asker, env::Task task) override;
   void Defer(env::Task task) override;
   void PostAfterOthers(env::Task task) override;
+  /// The tasks of PostAfterOthers run at the end of this turn.
+  void EndWaitForOthers() override { end_.yields_left = 0; }
   [[nodiscard]] bool on_thread() const override { return current() == this; }
   [[nodiscard]] MonotonicTime Now() const override;
   env::TimerId RunAt(MonotonicTime when, env::Task task) override;

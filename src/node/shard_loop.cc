@@ -32,6 +32,12 @@ std::size_t BytesOf(const std::vector<raft::Entry>& entries) {
   return bytes;
 }
 
+std::size_t EntriesOf(const std::vector<storage::LogUpdate>& updates) {
+  std::size_t entries = 0;
+  for (const storage::LogUpdate& update : updates) entries += update.entries.size();
+  return entries;
+}
+
 /// Leaves room for as many again.
 template <typename T>
 std::vector<T> TakeAll(std::vector<T>* from) {
@@ -209,28 +215,27 @@ void ShardLoop::ApplySlice() {
   if (!pass_posted_) PostApplies();  // Else the pass does, when its messages are sent.
 }
 
-// A sync costs the same for one entry as for fifty, and where many write, more are on their way
-// (decision 0033). Votes and new bases wait for nothing.
+// Votes and new bases wait for nothing.
 void ShardLoop::StoreSoon() {
-  constexpr std::size_t kEntriesOfManyWriters = 3;
   const bool is_urgent = std::ranges::any_of(
       effects_.updates, [](const auto& update) { return update.hard_state || update.base; });
-  if (is_urgent || recent_entries_ < kEntriesOfManyWriters) return Store();
-  if (std::exchange(store_posted_, true)) return;
-  services_.loop->PostAfterOthers([this] {
-    store_posted_ = false;
-    Store();
-    PostApplies();
-  });
+  if (is_urgent || !group_commit_.has_many_writers()) return Store();
+  if (!std::exchange(store_posted_, true)) {
+    services_.loop->PostAfterOthers([this] {
+      store_posted_ = false;
+      Store();
+      PostApplies();
+    });
+  }
+  if (group_commit_.IsComplete(EntriesOf(effects_.updates))) services_.loop->EndWaitForOthers();
 }
 
 void ShardLoop::Store() {
   if (effects_.updates.empty()) return;
   ++batching_.log_writes;
-  recent_entries_ /= 2;
+  group_commit_.OnWrite(EntriesOf(effects_.updates));
   std::size_t bytes = 0;
   for (const auto& update : effects_.updates) {
-    recent_entries_ += update.entries.size();
     const Slot* const slot = SlotOf(update.shard);
     const bool leads = slot != nullptr && slot->replica->raft().role() == raft::Role::kPrimary;
     if (!leads) bytes += BytesOf(update.entries);

@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "env/loop.h"
 #include "env/transport.h"
+#include "node/group_commit.h"
 #include "node/inbox.h"
 #include "raft/message.h"
 #include "replica/replica.h"
@@ -427,8 +428,7 @@ class ShardLoop final : public replica::Host {
   /// Between passes: the updates that wait for Store, the messages that a sync has set free, and
   /// the followers that wait to apply.
   replica::Effects effects_;
-  /// How many entries the last two log writes had together, about.
-  std::size_t recent_entries_ = 0;
+  GroupCommit group_commit_;
   /// This loop's part of that total.
   std::atomic<std::size_t> undelivered_bytes_ = 0;
   Batching batching_;

@@ -203,6 +203,21 @@ TEST(ATurn, RunsDeferredTasksThenWritesAndOnlyThenYields) {
   loop.Stop();
 }
 
+TEST(ATurn, IsTheLastBeforeATaskThatWaitsForOthersNoMore) {
+  EventLoop loop;
+  Mailbox<int> order;
+  RunOn(&loop, [&] {
+    loop.Defer([&] {
+      loop.PostAfterOthers([&] { order.Put(2); });
+      loop.EndWaitForOthers();
+      loop.DeferWrite([&] { order.Put(1); });
+      loop.Defer([&] { order.Put(3); });
+    });
+  });
+  for (int i = 1; i <= 3; ++i) EXPECT_EQ(order.Next(), i);
+  loop.Stop();
+}
+
 TEST(ATurn, EndsAfterTimersToo) {
   EventLoop loop;
   Mailbox<int> order;

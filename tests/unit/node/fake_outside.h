@@ -30,6 +30,8 @@ class HandLoop final : public env::Loop {
  public:
   /// They take a millisecond.
   bool others_run = false;
+  /// Calls of EndWaitForOthers.
+  int waits_ended = 0;
   /// What on_thread() says.
   bool is_callers = false;
 
@@ -37,6 +39,7 @@ class HandLoop final : public env::Loop {
     if (!others_run) return Post(std::move(task));
     RunAt(Now() + std::chrono::milliseconds(1), std::move(task));
   }
+  void EndWaitForOthers() override { ++waits_ended; }
   void Post(env::Task task) override { tasks_.push_back(std::move(task)); }
   [[nodiscard]] bool on_thread() const override { return is_callers; }
   [[nodiscard]] MonotonicTime Now() const override { return now_; }

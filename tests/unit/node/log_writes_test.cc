@@ -41,6 +41,13 @@ TEST_F(BusyFollower, WritesEntriesTogetherAndAcknowledgesNoneBefore) {
   EXPECT_EQ(world_.Sent(proto::RaftMessage::kAppendReply), 2);
 }
 
+TEST_F(BusyFollower, WaitsForNoMoreEntriesThanItHasWrittenAtOnce) {
+  HearEntries(6);
+  EXPECT_EQ(world_.loop().waits_ended, 0);
+  HearEntries(1);
+  EXPECT_EQ(world_.loop().waits_ended, 1);
+}
+
 TEST_F(BusyFollower, WritesANewTermAtOnce) {
   EXPECT_EQ(writes(), 0U);
   world_.Hear(3, Term(4), raft::AppendRequest());
