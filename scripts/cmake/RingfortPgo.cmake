@@ -9,7 +9,8 @@ elseif(RINGFORT_PGO STREQUAL "generate")
 elseif(RINGFORT_PGO STREQUAL "use")
   # Threads lose some counts. What the training did not run, a recovery for one, is optimized as ever.
   add_compile_options(-fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile)
-  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
 else()
   message(FATAL_ERROR "RINGFORT_PGO is '${RINGFORT_PGO}' (give generate or use)")
 endif()
+# In both steps: it changes the control flow of some functions, and a profile fits only the one that it has counted.
+set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
