@@ -433,6 +433,10 @@ struct ClientOptions {
   /// each request that they take. A call that the calling thread refuses (see Callback) is not
   /// reported.
   std::function<void(const CallReport&)> on_call = nullptr;
+  /// While all calls are made by callbacks of other calls, a small write may wait up to 6 ms for
+  /// the next ones, and share its syncs with them. The client measures whether its calls then end
+  /// sooner on average, and lets none wait if not. False: every write leaves at once.
+  bool batch_writes = true;
 };
 
 /// Called once. Runs on the client's own thread and must not block it: no blocking call of this

@@ -67,11 +67,14 @@ struct Call {
   Done done;
   /// It is for several keys that have nothing to do with each other.
   bool is_divisible = false;
+  /// It was made on the client's loop, so by the callback of another call.
+  bool is_chained = false;
 
   [[nodiscard]] proto::Request::BodyCase body_case() const {
     if (!point) return request.body_case();
     return point->put ? proto::Request::kWrite : proto::Request::kGet;
   }
+  [[nodiscard]] MonotonicTime began() const { return deadline - timeout; }
   /// Only before its first try.
   [[nodiscard]] bool RefusesToWait() const { return refuse_when_busy && asked == nullptr; }
   [[nodiscard]] bool reads_data() const {
@@ -103,8 +106,10 @@ struct Call {
   /// kTrying: when it is.
   MonotonicTime hedge_at = kForever;
 
-  enum class Stage : std::uint8_t { kNew, kNeedsSession, kWaitsForRoom, kTrying, kPaused };
+  enum class Stage : std::uint8_t { kNew, kHeld, kNeedsSession, kWaitsForRoom, kTrying, kPaused };
   Stage stage = Stage::kNew;
+  /// The WriteBatcher counts it.
+  bool is_counted = false;
 
   /// Where it may be stopped: the number by which that is told, above 0.
   std::uint64_t number = 0;
@@ -112,6 +117,7 @@ struct Call {
 
   /// Among all calls of the engine.
   Hook active;
+  /// kHeld: in the next batch of writes.
   /// kPaused, after a round: in a queue of its search.
   /// kNeedsSession: in its shard's queue for a session.
   /// kWaitsForRoom: in the queue of the node that it would ask.

@@ -36,7 +36,10 @@ Engine::Engine(env::Loop& loop, Dialer& dialer, const Tuning& tuning, std::uint6
       routing_(nodes_),
       wheel_(loop, [this](TimerWheel::Alarm* alarm) { OnAlarm(CallOf(alarm)); }),
       searches_(loop, tuning_.no_primary, [this](CallQueue* calls) { AskAll(calls); }),
-      sessions_(loop, tuning_, *this) {}
+      sessions_(loop, tuning_, *this),
+      batcher_(loop, tuning_.batching, [this](Call* write) {
+        loop_.Now() >= write->deadline ? OnDeadline(write) : Admit(write);
+      }) {}
 
 Engine::~Engine() {
   RF_CHECK(calls_.empty()) << "the engine is destroyed with calls in flight";
@@ -79,7 +82,17 @@ void Engine::Start(std::unique_ptr<Call> started) {
   call->alarm.owner = call;
   if (EndIfUnwanted(call)) return;
   if (call->stop.stop_possible()) WatchStop(call);
-  if (loop_.Now() >= call->deadline) return OnDeadline(call);
+  const MonotonicTime now = loop_.Now();
+  if (now >= call->deadline) return OnDeadline(call);
+  call->is_counted = batches_writes_ && !call->is_hedge &&
+                     (call->reads_data() || call->body_case() == proto::Request::kWrite);
+  if (call->is_counted && batcher_.Hold(call, now)) {
+    return wheel_.Set(&call->alarm, now + tuning_.batching.hold_max);
+  }
+  Admit(call);
+}
+
+void Engine::Admit(Call* call) {
   if (!call->is_write) return Ask(call);
   wheel_.Set(&call->alarm, call->deadline);
   sessions_.Admit(call);
@@ -129,6 +142,7 @@ void Engine::Cancel(Call* call, std::string why) {
 
 void Engine::OnAlarm(Call* call) {
   if (loop_.Now() >= call->deadline) return OnDeadline(call);
+  if (call->stage == Call::Stage::kHeld) return batcher_.OnOverdue();
   if (call->stage == Call::Stage::kTrying) {
     return loop_.Now() >= call->hedge_at ? Hedge(call) : OnAttemptTimeout(call);
   }
@@ -223,16 +237,16 @@ void Engine::Finish(Call* call, wire::Answer&& result) {
   if (call->number != 0) stoppable_.erase(call->number);
   call->on_stop.reset();
   DropHedge(call);
-  const bool goes_on =
-      call->is_divisible && !result.ok() && call->Divides(result.status(), loop_.Now());
-  if (!call->is_hedge && !goes_on) Report(*call, result.status().code());
+  const MonotonicTime now = loop_.Now();
+  const bool goes_on = call->is_divisible && !result.ok() && call->Divides(result.status(), now);
+  if (!call->is_hedge && !goes_on) Report(*call, result.status().code(), now - call->began());
   call->done(std::move(result));
+  if (call->is_counted) batcher_.OnEnded(*call, now);
   pool_->Recycle(std::move(finished));
 }
 
-void Engine::Report(const Call& call, Code code) {
+void Engine::Report(const Call& call, Code code, Duration took) {
   const CallMeter::Kind kind = CallMeter::KindOf(call.body_case());
-  const Duration took = loop_.Now() - (call.deadline - call.timeout);
   meter_.Count(kind, took, call.attempts, code != Code::kOk);
   if (on_call_ == nullptr || kind == CallMeter::Kind::kOther) return;
   CallReport report{CallMeter::NameOf(kind), code, took, call.attempts};
@@ -244,8 +258,7 @@ void Engine::Report(const Call& call, Code code) {
 }
 
 void Engine::NoteAttempt(Call* call, const proto::Response* answer) {
-  const MonotonicTime began = call->deadline - call->timeout;
-  call->trace->AddAttempt(call->asked->id.value(), call->asked_at - began,
+  call->trace->AddAttempt(call->asked->id.value(), call->asked_at - call->began(),
                           loop_.Now() - call->asked_at, answer);
 }
 

@@ -37,6 +37,7 @@
 #include "client/sessions.h"
 #include "client/timer_wheel.h"
 #include "client/tuning.h"
+#include "client/write_batcher.h"
 #include "env/loop.h"
 
 namespace ringfort::client {
@@ -65,6 +66,8 @@ class Engine : private Sessions::Host {
     bool hedge = false;
   };
   void SetReads(Reads reads) { reads_ = std::move(reads); }
+  /// As ClientOptions::batch_writes.
+  void SetBatchWrites(bool batches) { batches_writes_ = batches; }
   /// As ClientOptions::on_call; may be null.
   void SetOnCall(std::function<void(const CallReport&)> on_call) { on_call_ = std::move(on_call); }
   /// Thread-safe.
@@ -103,6 +106,8 @@ class Engine : private Sessions::Host {
   /// True: the client shuts down, or its caller has stopped it. Such a call is not sent, though it
   /// may get the room of another before its own end is due.
   bool EndIfUnwanted(Call* call);
+  /// Sends a call for the first time; a write once it has its session.
+  void Admit(Call* call);
   /// Has the call ended once its caller asks for that.
   void WatchStop(Call* call);
   void OnStop(std::uint64_t number);
@@ -112,7 +117,7 @@ class Engine : private Sessions::Host {
   /// one.
   [[nodiscard]] std::string WhyNoPrimary(ShardId shard) const;
   void Finish(Call* call, wire::Answer&& result);
-  void Report(const Call& call, Code code);
+  void Report(const Call& call, Code code, Duration took);
   /// Of a call that is traced: what became of its attempt; no answer: null.
   void NoteAttempt(Call* call, const proto::Response* answer);
   /// Ends a call that has failed; adds to the status what is known of a write's effect.
@@ -222,6 +227,8 @@ class Engine : private Sessions::Host {
   MonotonicTime refresh_after_ = kNever;
   bool shut_down_ = false;
   Sessions sessions_;
+  bool batches_writes_ = true;
+  WriteBatcher batcher_;
 };
 
 }  // namespace ringfort::client

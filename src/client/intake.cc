@@ -6,6 +6,8 @@
 namespace ringfort::client {
 
 void Intake::Add(std::span<std::unique_ptr<Call>> calls) {
+  const bool is_chained = loop_.on_thread();
+  for (const std::unique_ptr<Call>& call : calls) call->is_chained = is_chained;
   std::unique_lock lock(mutex_);
   if (!refusal_.ok()) {
     const Status why = refusal_;

@@ -52,8 +52,32 @@ struct WindowTuning {
   double bytes_per_second_least = 4 << 20;
 };
 
+/// Of client::WriteBatcher and client::BatchingTrials.
+struct BatchingTuning {
+  /// So many calls in a row that callbacks make are a closed loop.
+  std::uint64_t chained_least = 256;
+  /// Writes are held while the calls under way are likely to be followed by so many more.
+  std::size_t expected_writes_least = 2;
+  /// A batch of so many leaves, and a larger write is not held: neither would gain by more.
+  std::size_t writes_most = 64;
+  std::size_t bytes_most = 4096;
+  /// No write is held for longer. After so many batches in a row that have waited in vain, none is
+  /// held until trials say otherwise.
+  Duration hold_max = std::chrono::milliseconds(5);
+  std::uint32_t stalls_max = 3;
+  /// A trial takes one period: so long, and so many times the mean latency, at least.
+  Duration period_least = std::chrono::milliseconds(20);
+  int round_trips_a_period = 10;
+  /// Between two trials.
+  std::uint32_t periods_least = 8;
+  std::uint32_t periods_most = 256;
+  /// So many trials in a row make their way the usual one.
+  std::uint32_t wins_to_change = 3;
+};
+
 struct Tuning {
   WindowTuning window;
+  BatchingTuning batching;
   /// How long one try may stay without an answer before another replica is asked; grows with each
   /// try of a call that got none, so that a slow primary is not flooded with copies.
   /// What Window::Allowance() says comes on top.

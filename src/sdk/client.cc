@@ -161,6 +161,7 @@ class Client::Impl {
     options.shards = engine_->routing().map().shards();
     options.who = options_.who;
     engine_->SetReads({options_.zone, options_.hedge_reads});
+    engine_->SetBatchWrites(options_.batch_writes);
     engine_->SetOnCall(options_.on_call);
     frontend_ = std::make_unique<client::Frontend>(loop_, *engine_, options);
   }

@@ -232,7 +232,9 @@ Status RunPhase(const cli::CommandLine& line, Client& client, const LoadOptions&
       std::cout << cli::FixedText(passed, 1) << " s: " << FiguresText(part) << std::endl;
     }
   };
-  Result<std::vector<Client>> clients = ConnectClients(cli::OptionsOf(line), options);
+  ClientOptions client_options = cli::OptionsOf(line);
+  client_options.batch_writes = !line.Switch("no_batching");
+  Result<std::vector<Client>> clients = ConnectClients(client_options, options);
   if (!clients.ok()) return clients.status();
   const ProcessorTimes before = ReadProcessorTimes(client);
   const LoadResult result = RunLoad(*std::move(clients), options, on_interval);

@@ -104,6 +104,9 @@ std::vector<Flag> LoadFlags() {
       {.name = "at_least_once",
        .kind = FlagKind::kSwitch,
        .help = "puts that have to be sent again may happen twice"},
+      {.name = "no_batching",
+       .kind = FlagKind::kSwitch,
+       .help = "no write of a closed loop waits in the client for the next ones"},
       Number("seed", "1", "of the choice of keys and requests", 0, UINT64_MAX)};
 }
 

@@ -14,6 +14,7 @@ namespace ringfort::client {
 class VirtualLoop final : public env::Loop {
  public:
   void Post(env::Task task) override { tasks_.push_back(std::move(task)); }
+  [[nodiscard]] bool on_thread() const override { return in_task_; }
   [[nodiscard]] MonotonicTime Now() const override {
     ++clock_readings_;
     return now_;
@@ -54,22 +55,28 @@ class VirtualLoop final : public env::Loop {
   }
 
  private:
+  void Run(env::Task task) {
+    const bool was_in_task = std::exchange(in_task_, true);
+    task();
+    in_task_ = was_in_task;
+  }
   void RunTasks() {
     while (!tasks_.empty()) {
       env::Task task = std::move(tasks_.front());
       tasks_.pop_front();
-      task();
+      Run(std::move(task));
     }
   }
   void RunNextTimer() {
     auto next = timers_.extract(timers_.begin());
     now_ = std::max(now_, next.key().first);
     times_.erase(next.key().second);
-    next.mapped()();
+    Run(std::move(next.mapped()));
     RunTasks();
   }
 
   MonotonicTime now_{std::chrono::hours(1)};
+  bool in_task_ = false;
   mutable std::size_t clock_readings_ = 0;
   std::deque<env::Task> tasks_;
   std::map<std::pair<MonotonicTime, env::TimerId>, env::Task> timers_;
