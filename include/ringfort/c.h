@@ -109,7 +109,9 @@ enum {
   RINGFORT_AT_LEAST_ONCE = 512,
   /* ringfort_write: the answer has a part for each change, with what it found. None: the batch had
    * to be sent again, and nobody knows it any more. */
-  RINGFORT_RETURN_PREVIOUS = 1024
+  RINGFORT_RETURN_PREVIOUS = 1024,
+  /* ringfort_connect: no write waits for others (ClientOptions::batch_writes in calls.h). */
+  RINGFORT_NO_BATCHING = 2048
 };
 
 /* NULL in a call stands for all defaults. Begin with RINGFORT_OPTIONS, then set fields. */

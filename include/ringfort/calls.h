@@ -434,8 +434,9 @@ struct ClientOptions {
   /// reported.
   std::function<void(const CallReport&)> on_call = nullptr;
   /// While all calls are made by callbacks of other calls, a small write may wait up to 6 ms for
-  /// the next ones, and share its syncs with them. The client measures whether its calls then end
-  /// sooner on average, and lets none wait if not. False: every write leaves at once.
+  /// the next ones, and share its syncs with them. Where calls take longer by that on average, the
+  /// client stops it, but for a short trial every few seconds. False: every write leaves at once;
+  /// better where chains of calls wait for each other's writes, as for a lock.
   bool batch_writes = true;
 };
 

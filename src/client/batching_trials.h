@@ -21,19 +21,25 @@ class BatchingTrials {
   [[nodiscard]] bool batches() const { return usually_batches_ != (periods_left_ == 0); }
 
   /// A call of the closed loop has ended. It `took` so long, its wait for a batch included.
-  void OnEnded(Duration took, MonotonicTime now);
-  /// The loop was not closed for a while: the period at hand says nothing.
-  void Interrupt() { calls_ = 0; }
-  /// Batches do harm, whatever the trial would say.
+  void OnEnded(bool is_write, Duration took, MonotonicTime now);
+  /// Batches do harm, whatever a trial would say.
   void StopBatching();
 
  private:
-  using Seconds = std::chrono::duration<double>;
+  /// The calls that have ended in some time.
+  struct Period {
+    MonotonicTime began;
+    double calls = 0;
+    double writes = 0;
+    std::chrono::duration<double> latencies{0};
+  };
 
-  void EndPeriod(Seconds mean);
-  [[nodiscard]] std::uint32_t LongerGap() const;
-  /// The usual way goes on until the next trial.
+  /// They have to reach `margin` times the throughput of `without`.
+  static bool BatchesPay(const Period& with, const Period& without, double margin);
+  void EndTrial();
+  /// That way is the usual one, and the next trial comes after so many periods.
   void Stay(bool batches, std::uint32_t periods);
+  [[nodiscard]] std::uint32_t LongerGap() const;
 
   const BatchingTuning* tuning_;
   bool usually_batches_ = true;
@@ -42,12 +48,8 @@ class BatchingTrials {
   std::uint32_t periods_left_ = gap_;
   /// Trials in a row that were better than the usual way.
   std::uint32_t wins_ = 0;
-  Seconds usual_mean_{0};
-
-  // Of the period at hand.
-  MonotonicTime began_;
-  std::int64_t calls_ = 0;
-  Seconds sum_{0};
+  Period last_usual_;
+  Period current_;
 };
 
 }  // namespace ringfort::client

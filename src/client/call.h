@@ -67,7 +67,7 @@ struct Call {
   Done done;
   /// It is for several keys that have nothing to do with each other.
   bool is_divisible = false;
-  /// It was made on the client's loop, so by the callback of another call.
+  /// The service has made it on the client's loop: so in the callback of another call.
   bool is_chained = false;
 
   [[nodiscard]] proto::Request::BodyCase body_case() const {

@@ -58,15 +58,17 @@ struct BatchingTuning {
   std::uint64_t chained_least = 256;
   /// Writes are held while the calls under way are likely to be followed by so many more.
   std::size_t expected_writes_least = 2;
-  /// A batch of so many leaves, and a larger write is not held: neither would gain by more.
+  /// A batch of so many writes leaves.
   std::size_t writes_most = 64;
+  /// A write of more bytes is not held.
   std::size_t bytes_most = 4096;
-  /// No write is held for longer. After so many batches in a row that have waited in vain, none is
-  /// held until trials say otherwise.
+  /// A batch leaves after so long; its alarm may be a millisecond late.
   Duration hold_max = std::chrono::milliseconds(5);
+  /// After so many batches in a row that have waited in vain, only trials bring batches back.
   std::uint32_t stalls_max = 3;
-  /// A trial takes one period: so long, and so many times the mean latency, at least.
+  /// A trial takes one period: so long, so many calls, and so many mean latencies, at least.
   Duration period_least = std::chrono::milliseconds(20);
+  int calls_a_period = 256;
   int round_trips_a_period = 10;
   /// Between two trials.
   std::uint32_t periods_least = 8;

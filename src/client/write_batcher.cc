@@ -7,7 +7,7 @@ namespace {
 
 /// After so many calls, the earlier ones count half for the share of writes.
 constexpr std::size_t kRecentCallsMax = 2048;
-/// A write is held for at most this part of the time that it has left.
+/// A write is held only if it has so many times BatchingTuning::hold_max left.
 constexpr int kHoldShare = 20;
 
 }  // namespace
@@ -23,7 +23,8 @@ bool WriteBatcher::Hold(Call* call, MonotonicTime now) {
                         call->deadline - now >= kHoldShare * tuning_->hold_max;
   if (!may_wait) {
     ++under_way_;
-    if (is_write || !is_closed_loop()) SendAll();  // It does not pass them.
+    // No write overtakes those that are held, and a call from outside ends their wait.
+    if (is_write || !is_closed_loop()) SendAll();
     return false;
   }
   call->stage = Call::Stage::kHeld;
@@ -35,7 +36,6 @@ bool WriteBatcher::Hold(Call* call, MonotonicTime now) {
 
 void WriteBatcher::NoteCall(bool is_chained, bool is_write) {
   chained_ = is_chained ? chained_ + 1 : 0;
-  if (!is_chained) trials_.Interrupt();
   if (is_write) ++recent_writes_;
   if (++recent_calls_ < kRecentCallsMax) return;
   recent_calls_ /= 2;
@@ -46,7 +46,7 @@ void WriteBatcher::OnEnded(const Call& call, MonotonicTime now) {
   --(call.stage == Call::Stage::kHeld ? held_count_ : under_way_);
   if (!is_closed_loop() || (recent_writes_ == 0 && held_.empty())) return;
   ended_at_ = now;
-  trials_.OnEnded(now - call.began(), now);
+  trials_.OnEnded(call.flow() == Flow::kWrites, now - call.began(), now);
   // Also for the write that its callback may have made: a check from Hold would take another turn.
   CheckSoon();
 }

@@ -188,29 +188,32 @@ constexpr std::uint32_t kScans = RINGFORT_ANY_REPLICA | RINGFORT_KEYS_ONLY;
 ringfort_call* ringfort_connect(const char* seeds, const ringfort_options* options,
                                 ringfort_client** client) {
   *client = nullptr;
-  return Begin(nullptr, options, 0, [&](const ringfort_options& read, auto done) {
-    ringfort::ClientOptions wanted;
-    std::string_view rest = seeds == nullptr ? "" : seeds;
-    while (!rest.empty()) {
-      const std::size_t comma = std::min(rest.find(','), rest.size());
-      if (comma > 0) wanted.seeds.emplace_back(rest.substr(0, comma));
-      rest.remove_prefix(std::min(comma + 1, rest.size()));
-    }
-    if (read.timeout_ms != 0) wanted.timeout = TimeoutOf(read);
-    if (read.tls != nullptr) wanted.tls = read.tls;
-    const auto token = std::make_shared<ringfort_client::Token>();
-    if (read.token != nullptr) {
-      token->text = read.token;
-      wanted.token = [token] {
-        const std::lock_guard lock(token->mutex);
-        return token->text;
-      };
-    }
-    Result<ringfort::Client> connected = ringfort::Client::Connect(std::move(wanted));
-    const Status status = connected.status();
-    if (status.ok()) *client = new ringfort_client{.token = token, .client = *std::move(connected)};
-    done(status);
-  });
+  return Begin(nullptr, options, RINGFORT_NO_BATCHING,
+               [&](const ringfort_options& read, auto done) {
+                 ringfort::ClientOptions wanted;
+                 std::string_view rest = seeds == nullptr ? "" : seeds;
+                 while (!rest.empty()) {
+                   const std::size_t comma = std::min(rest.find(','), rest.size());
+                   if (comma > 0) wanted.seeds.emplace_back(rest.substr(0, comma));
+                   rest.remove_prefix(std::min(comma + 1, rest.size()));
+                 }
+                 if (read.timeout_ms != 0) wanted.timeout = TimeoutOf(read);
+                 wanted.batch_writes = (read.flags & RINGFORT_NO_BATCHING) == 0;
+                 if (read.tls != nullptr) wanted.tls = read.tls;
+                 const auto token = std::make_shared<ringfort_client::Token>();
+                 if (read.token != nullptr) {
+                   token->text = read.token;
+                   wanted.token = [token] {
+                     const std::lock_guard lock(token->mutex);
+                     return token->text;
+                   };
+                 }
+                 Result<ringfort::Client> connected = ringfort::Client::Connect(std::move(wanted));
+                 const Status status = connected.status();
+                 if (status.ok())
+                   *client = new ringfort_client{.token = token, .client = *std::move(connected)};
+                 done(status);
+               });
 }
 
 void ringfort_set_token(ringfort_client* client, const char* token) {

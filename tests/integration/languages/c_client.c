@@ -251,6 +251,7 @@ int main(int argc, char** argv) {
   ringfort_client* client = nullptr;
   ringfort_options soon = RINGFORT_OPTIONS;
   soon.timeout_ms = 500;
+  soon.flags = RINGFORT_NO_BATCHING;
   END(ringfort_connect("127.0.0.1:1", &soon, &client), RINGFORT_UNAVAILABLE);
   EXPECT(client == nullptr);
   END(ringfort_connect("nowhere", nullptr, &client), RINGFORT_INVALID_ARGUMENT);

@@ -58,8 +58,11 @@ class WriteBatcherTest : public ClientFixture {
   Duration Jitter() { return 1us * static_cast<int>(random_.Below(20)); }
 
   /// Each makes its next call in the callback of the last; every other one is on node 2.
-  void StartChains() {
-    for (int i = 0; i < kChains; ++i) Next(keys_[static_cast<std::size_t>(i % 2)]);
+  void StartChains(int chains = kChains) {
+    for (int i = 0; i < chains; ++i) Next(keys_[static_cast<std::size_t>(i % 2)]);
+  }
+  void ReadOnAndOn() {
+    if (goes_on_) frontend_->Get(keys_[0], {}, [this](const auto& /*found*/) { ReadOnAndOn(); });
   }
   void Next(const Key& key) {
     if (!goes_on_) return;
@@ -102,7 +105,10 @@ class WriteBatcherTest : public ClientFixture {
   void ExpectNoneHeld() {
     FarAway();
     StartChains();
-    EXPECT_LE(Run(100ms).write_max, 1220us);
+    const Done done = Run(100ms);
+    EXPECT_GT(done.writes, 0);
+    EXPECT_LE(done.write_max, 1220us);
+    EXPECT_TRUE(failures_.empty());
   }
 
   const std::vector<Key> keys_{KeyIn(0), KeyIn(1)};
@@ -142,6 +148,49 @@ TEST_F(WriteBatcherTest, WhereBatchesCostTheyEndAndWhereTheyPayTheyComeBack) {
   Run(10s);
   const Done later = Run(500ms);
   EXPECT_GT(later.writes / later.batches, kChains / 2);
+}
+
+// The run: each call from outside began the trial's period anew, so none ever ended.
+TEST_F(WriteBatcherTest, CallsFromOutsideDoNotPreventTrials) {
+  FarAway();
+  StartChains(4 * kChains);
+  Duration write_max{};
+  for (int i = 0; i < 35; ++i) {
+    Get(keys_[0]);
+    const Done done = Run(18ms);
+    if (i >= 30) write_max = std::max(write_max, done.write_max);
+  }
+  EXPECT_LE(write_max, 1220us);
+}
+
+// The run: all who write were held, and waited for chains that only read. The mean hid it.
+TEST_F(WriteBatcherTest, WritersDoNotWaitForReaders) {
+  FarAway();
+  write_percent_ = 100;
+  StartChains();
+  for (int i = 0; i < 8 * kChains; ++i) ReadOnAndOn();
+  const Done without = RunWithoutBatches(50ms);
+  EXPECT_LT(Run(50ms).writes, 0.7 * without.writes) << "they do not wait at first";
+  Run(500ms);  // Until the first trial with batches is over, too.
+  EXPECT_GT(Run(50ms).writes, 0.95 * without.writes);
+}
+
+TEST_F(WriteBatcherTest, AFullBatchLeaves) {
+  ShortOfProcessors();
+  write_percent_ = 100;
+  StartChains(200);
+  Run(50ms);
+  const Done done = Run(50ms);
+  EXPECT_GT(done.writes / done.batches, 50);
+  EXPECT_LT(done.writes / done.batches, 100);
+}
+
+TEST_F(WriteBatcherTest, NoWriteOvertakesThoseThatAreHeld) {
+  HoldSome();
+  loop_.Post([this] { Put(keys_[0], std::string(5000, 'v')); });
+  loop_.RunFor(200us);
+  ASSERT_EQ(cluster_.arrivals.size(), kChains / 2 + 1);
+  EXPECT_EQ(cluster_.arrivals.back().request.write().operations(0).value().size(), 5000);
 }
 
 TEST_F(WriteBatcherTest, NoWriteIsHeldForLongerThanPromised) {
@@ -187,6 +236,14 @@ TEST_F(WriteBatcherTest, AHeldWriteThatIsStoppedHasNotHappened) {
   ASSERT_EQ(failures_.size(), kChains);
   EXPECT_EQ(std::ranges::count(failures_, Effect::kNotApplied, &Status::effect), kChains / 2);
   EXPECT_EQ(std::ranges::count(failures_, Code::kCancelled, &Status::code), kChains);
+
+  cluster_.Thaw(2);
+  options_ = {};
+  goes_on_ = true;
+  StartChains();
+  Run(150ms);
+  const Done later = Run(100ms);
+  EXPECT_GT(later.writes / later.batches, kChains / 2) << "it waited for calls that have ended";
 }
 
 TEST_F(WriteBatcherTest, AHeldWriteWhoseTimeIsOverIsNotSent) {
@@ -196,6 +253,18 @@ TEST_F(WriteBatcherTest, AHeldWriteWhoseTimeIsOverIsNotSent) {
   const auto get = Get(keys_[0]);
   EXPECT_EQ(Run(20ms).batches, 0);
   EXPECT_EQ(std::ranges::count(failures_, Effect::kNotApplied, &Status::effect), kChains / 2);
+}
+
+TEST_F(WriteBatcherTest, WritesWithoutASessionAreHeldToo) {
+  cluster_.answer = [](std::uint32_t /*node*/, const proto::Request& /*write*/) {
+    proto::Response written;
+    written.mutable_written()->set_version(1);
+    return written;
+  };
+  options_.at_least_once = true;
+  HoldSome();
+  EXPECT_GE(Run(10ms).writes, kChains / 2);
+  EXPECT_TRUE(failures_.empty());
 }
 
 TEST_F(WriteBatcherTest, AWriteWithLittleTimeIsNotHeld) {
