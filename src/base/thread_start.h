@@ -6,14 +6,21 @@
 #include <unistd.h>
 
 #include <cstdint>
+#include <utility>
 
 namespace ringfort {
 
-/// Asks the kernel for short turns of this thread: who wakes up with little to do waits less for
-/// it, and it for others. Linux has that since 6.12 (EEVDF, sched_setattr); before, nothing
+/// How long a thread may run while others wait. Of those that are ready, the kernel takes the one
+/// with the shorter slice first (decision 0038).
+enum class TimeSlice : std::uint64_t {
+  kClient = 100'000,        ///< In nanoseconds; the shortest that the kernel takes.
+  kNode = 400'000,          ///< About one turn of a busy loop.
+  kBackground = 3'000'000,  ///< No request waits for it.
+};
+
+/// For the calling thread. Linux has that since 6.12 (EEVDF, sched_setattr); before, nothing
 /// changes.
-inline void PreferShortSlices() {
-  constexpr std::uint64_t kSliceNs = 100'000;  // The shortest that it takes.
+inline void PreferSlice(TimeSlice slice) {
   // struct sched_attr, in its first version: glibc has none, and the kernel's header does not go
   // together with glibc's.
   struct {
@@ -25,14 +32,14 @@ inline void PreferShortSlices() {
   } attributes{};
   if (::syscall(SYS_sched_getattr, 0, &attributes, sizeof(attributes), 0) != 0) return;
   if (attributes.policy != 0) return;  // Somebody has chosen another way for the process.
-  attributes.runtime_ns = kSliceNs;
+  attributes.runtime_ns = std::to_underlying(slice);
   static_cast<void>(::syscall(SYS_sched_setattr, 0, &attributes, 0));
 }
 
 /// `name`, of at most 15 characters, is for who looks at the process: top -H, ps -T, a debugger.
-inline void StartThread(const char* name) {
+inline void StartThread(const char* name, TimeSlice slice = TimeSlice::kNode) {
   pthread_setname_np(pthread_self(), name);
-  PreferShortSlices();
+  PreferSlice(slice);
 }
 
 }  // namespace ringfort

@@ -13,7 +13,6 @@
 
 #include "base/check.h"
 #include "base/pieces.h"
-#include "base/thread_start.h"
 #include "net/clocks.h"
 
 namespace ringfort::net {
@@ -35,10 +34,10 @@ thread_local EventLoop* current_loop = nullptr;
 
 }  // namespace
 
-EventLoop::EventLoop(const char* name)
+EventLoop::EventLoop(const char* name, TimeSlice slice)
     : context_(1), work_(asio::make_work_guard(context_)), wake_(context_) {
-  thread_ = std::thread([this, name] {
-    StartThread(name);
+  thread_ = std::thread([this, name, slice] {
+    StartThread(name, slice);
     current_loop = this;
     context_.run();
   });

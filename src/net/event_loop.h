@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/thread_start.h"
 #include "env/loop.h"
 #include "net/asio.h"
 #include "net/names.h"
@@ -31,7 +32,7 @@ namespace ringfort::net {
 class EventLoop final : public env::Loop {
  public:
   /// `name`: what its thread is called.
-  explicit EventLoop(const char* name = "loop");
+  explicit EventLoop(const char* name = "loop", TimeSlice slice = TimeSlice::kNode);
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
   ~EventLoop() override;

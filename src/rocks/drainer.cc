@@ -35,7 +35,7 @@ void Drainer::Remove(Member* member) {
 }
 
 void Drainer::Run(const std::stop_token& stop) {
-  StartThread("drain");
+  StartThread("drain", TimeSlice::kBackground);
   std::unique_lock lock(mutex_);
   std::chrono::steady_clock::time_point retry_at;
   const auto has_work = [this] { return !queue_.empty(); };

@@ -50,7 +50,7 @@ class NetHost final : public Host {
   }
 
  private:
-  net::EventLoop loop_;
+  net::EventLoop loop_{"loop", TimeSlice::kClient};
   NetDialer dialer_;
 };
 

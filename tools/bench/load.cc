@@ -156,7 +156,8 @@ class Lane {
   }
 
   void Pace() {
-    StartThread("pacer");  // Its wait for a processor counts as the store's latency.
+    StartThread("pacer",
+                TimeSlice::kClient);  // Its wait for a processor counts as the store's latency.
     const Clock::time_point start = Clock::now();
     for (std::uint64_t i = 0;; ++i) {
       // The lanes take turns, each with one burst.
@@ -395,7 +396,7 @@ LoadResult RunLoad(std::vector<Client> clients, const LoadOptions& options,
     lanes.push_back(std::make_unique<Lane>(std::move(client), options, lanes.size(), &keys));
   }
   const cli::Interrupt interrupt;
-  PreferShortSlices();  // Else the lanes' threads, which have them, always come first.
+  PreferSlice(TimeSlice::kClient);  // Else the lanes' threads always come first.
   const Clock::time_point counted_from = Clock::now() + options.warmup;
   const Clock::time_point end = counted_from + options.duration;
   const Clock::duration interval =
