@@ -156,8 +156,8 @@ class Lane {
   }
 
   void Pace() {
-    StartThread("pacer",
-                TimeSlice::kClient);  // Its wait for a processor counts as the store's latency.
+    // Its wait for a processor counts as the store's latency.
+    StartThread("pacer", TimeSlice::kClient);
     const Clock::time_point start = Clock::now();
     for (std::uint64_t i = 0;; ++i) {
       // The lanes take turns, each with one burst.
