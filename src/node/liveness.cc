@@ -311,12 +311,11 @@ void Liveness::OnAck(const env::PeerIdentity& from, const proto::HeartbeatAck& a
   const Sent sent = std::move(peer->sent.front());
   peer->sent.pop_front();
   constexpr std::int64_t kWeight = 8;
-  const Duration held = std::chrono::microseconds(ack.held_us());
-  const std::int64_t took = (now - sent.at - held).count();
+  const std::int64_t took = (now - sent.at).count();
   const std::int64_t before = peer->round_trip_ns;
-  // Nobody knows how long a message has waited for a poll: `held` may be too much.
-  const bool is_measure = !sent.lets_hold && peer->polled_at == kForever && took > 0;
-  if (is_measure && now - sent.at < kRoundTripMax) {
+  // Nobody knows how long a message has waited for a poll, there or here: held_us is only a bound.
+  const bool has_waited = sent.lets_hold || ack.held_us() > 0 || peer->polled_at != kForever;
+  if (!has_waited && took > 0 && now - sent.at < kRoundTripMax) {
     peer->round_trip_ns = before == 0 ? took : before + (took - before) / kWeight;
   }
   if (ack.needs_list()) {

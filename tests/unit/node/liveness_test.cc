@@ -537,14 +537,25 @@ TEST_F(LivenessTest, OnlyANearPeerMayHoldItsAnswer) {
   liveness_->Start();
   const proto::Heartbeat first = NextBeat(2);
   EXPECT_EQ(first.hold_max_ms(), 0U);
-  loop_.Pass(30ms);
-  proto::HeartbeatAck ack = AckOf(first);
-  liveness_->OnAck(Peer(3), ack);
-  ack.set_held_us(29'000);
-  liveness_->OnAck(Peer(2), ack);
+  loop_.Pass(1ms);
+  liveness_->OnAck(Peer(2), AckOf(first));
+  loop_.Pass(29ms);
+  liveness_->OnAck(Peer(3), AckOf(first));
   EXPECT_EQ(liveness_->RoundTripTo(NodeId(2)), 1ms);
   EXPECT_EQ(NextBeat(2).hold_max_ms(), 50U);
   EXPECT_EQ(NextBeat(3).hold_max_ms(), 0U);
+}
+
+// [liveness.polled]. The peer tells the longest that it can have waited: a whole interval.
+TEST_F(LivenessTest, AHeartbeatThatWaitedForThePeersPollIsNoMeasure) {
+  liveness_->Start();
+  for (const std::uint32_t held_us : {0, 50'000}) {
+    proto::HeartbeatAck ack = AckOf(NextBeat(2));
+    ack.set_held_us(held_us);
+    loop_.Hang(held_us == 0 ? 20ms : 60ms);
+    liveness_->OnAck(Peer(2), ack);
+  }
+  EXPECT_EQ(liveness_->RoundTripTo(NodeId(2)), 20ms);
 }
 
 /// [liveness.polled]. Node 2 is near, and lets its answers wait; its last beat has just begun to
