@@ -1,6 +1,6 @@
 # ringfort-bench. What it thinks is a library, so that tests can reach it.
 add_library(ringfort_bench STATIC cluster_script.cc failover.cc histogram.cc ledger.cc ledger_audit.cc
-  ledger_command.cc ledger_writer.cc load.cc load_command.cc pattern.cc plot.cc probe.cc processor_time.cc workload.cc write_probe.cc)
+  ledger_command.cc ledger_writer.cc load.cc load_command.cc pattern.cc plot.cc probe.cc processor_time.cc records.cc workload.cc write_probe.cc)
 target_link_libraries(ringfort_bench PUBLIC ringfort_cli ringfort_screen ringfort_survey nlohmann_json::nlohmann_json)
 ringfort_compile_options(ringfort_bench)
 

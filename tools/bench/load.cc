@@ -1,10 +1,7 @@
 #include "tools/bench/load.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cmath>
 #include <condition_variable>
-#include <cstring>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -14,9 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/random.h"
 #include "base/thread_start.h"
+#include "tools/bench/records.h"
 #include "tools/cli/interrupt.h"
 
 namespace ringfort::bench {
@@ -28,64 +24,12 @@ constexpr std::chrono::milliseconds kWarmupOverrunMax{100};
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::uint64_t kKeysOfAShardKey = 100;
-/// Of the other values, only the length and the key's number are checked.
-constexpr std::uint64_t kKeysPerWholeCheck = 16;
-
-Key KeyOf(const LoadOptions& options, std::uint64_t number) {
-  Key key = options.prefix + (options.grouped ? "ycsb/" : "bench/") +
-            std::to_string(options.grouped ? number / kKeysOfAShardKey : number);
-  if (key.shard_key.size() < options.key_bytes) key.shard_key.resize(options.key_bytes, '.');
-  if (!options.grouped) return key;
-  key.sort_key = std::to_string(number % kKeysOfAShardKey);
-  if (key.sort_key.size() == 1) key.sort_key.insert(0, "0");
-  return key;
-}
-
-/// A value begins with the number of its key. The rest does not compress, also not beside other
-/// values, so that the disk sees the load that is asked for.
-void FillValue(std::uint64_t key, std::string* value) {
-  Random random(key);
-  std::uint64_t word = key;
-  for (std::size_t at = 0; at < value->size(); at += sizeof(word), word = random.Next()) {
-    char bytes[sizeof(word)];
-    StoreLittle(bytes, word);
-    if (value->size() - at >= sizeof(word)) {
-      std::memcpy(value->data() + at, bytes, sizeof(word));
-    } else {
-      std::memcpy(value->data() + at, bytes, value->size() - at);
-    }
-  }
-}
-
-/// It may be longer than this run would write it.
-bool IsValueOf(std::uint64_t key, std::string_view value, const LoadOptions& options) {
-  if (value.size() < ValueBytesOf(key, options)) return false;
-  std::string expected(
-      key % kKeysPerWholeCheck == 0 ? value.size() : std::min(sizeof(key), value.size()), '\0');
-  FillValue(key, &expected);
-  return value.starts_with(expected);
-}
-
 /// Whether what was read is the value of that key; none: the answer has no value.
 std::optional<bool> IsRight(const Found& found, std::uint64_t key, const LoadOptions& options) {
   return IsValueOf(key, found.value, options);
 }
 std::optional<bool> IsRight(const ScanPage& page, std::uint64_t key, const LoadOptions& options) {
-  if (page.entries.empty() || !IsValueOf(key, page.entries.front().value, options)) return false;
-  const std::uint64_t first = key - key % kKeysOfAShardKey;
-  // Only keys that the run inserts may be missing.
-  const std::uint64_t due_end = std::min(options.keys, first + kKeysOfAShardKey);
-  std::uint64_t next = key;
-  for (const ScanEntry& entry : page.entries) {
-    std::uint64_t place = 0;
-    const std::string& digits = entry.key.sort_key;
-    std::from_chars(digits.data(), digits.data() + digits.size(), place);
-    if (!IsValueOf(first + place, entry.value, options)) return false;
-    if (next < due_end && first + place != next) return false;
-    next = first + place + 1;
-  }
-  return page.rest.has_value() || next >= due_end;
+  return IsPageFrom(key, page, options);
 }
 std::optional<bool> IsRight(Version /*written*/, std::uint64_t /*key*/,
                             const LoadOptions& /*options*/) {
@@ -216,7 +160,7 @@ class Lane {
   }
 
   void Send(const Choice& choice, Clock::time_point begin) {
-    const Key key = KeyOf(options_, choice.key);
+    const Key key = KeyOf(choice.key, options_);
     const auto done = [this, choice, begin](const auto& answer) {
       if (Record(choice, begin, answer)) return SendNow();
       const std::lock_guard lock(mutex_);
@@ -247,7 +191,7 @@ class Lane {
   /// As Send, by blocking calls. Returns what Record does.
   bool Call(Clock::time_point begin) {
     const Choice choice = Choose(begin);
-    const Key key = KeyOf(options_, choice.key);
+    const Key key = KeyOf(choice.key, options_);
     if (choice.kind == RequestKind::kScan) {
       return Record(
           choice, begin,
@@ -341,22 +285,6 @@ void LoadResult::Add(const LoadResult& other) {
   not_begun += other.not_begun;
 }
 
-std::size_t ValueBytesOf(std::uint64_t key, const LoadOptions& options) {
-  if (options.value_bytes_max <= options.value_bytes) return options.value_bytes;
-  constexpr std::uint64_t kSteps = std::uint64_t{1} << 32;
-  const std::uint64_t drawn = options.value_bytes * kSteps / (1 + Random(~key).Below(kSteps));
-  return std::min<std::uint64_t>(drawn, options.value_bytes_max);
-}
-
-std::size_t MeanValueBytes(const LoadOptions& options) {
-  if (options.value_bytes == 0 || options.value_bytes_max <= options.value_bytes) {
-    return options.value_bytes;
-  }
-  const auto least = static_cast<double>(options.value_bytes);
-  const auto most = static_cast<double>(options.value_bytes_max);
-  return static_cast<std::size_t>(least * (1 + std::log(most / least)));
-}
-
 Status LoadKeys(Client& client, const LoadOptions& options,
                 const std::function<void(std::uint64_t)>& on_progress) {
   const std::uint64_t at_once = LoadAtOnce(MeanValueBytes(options));
@@ -364,7 +292,7 @@ Status LoadKeys(Client& client, const LoadOptions& options,
     std::vector<Entry> entries;
     for (; entries.size() < at_once && key < options.keys; ++key) {
       entries.push_back(
-          {KeyOf(options, key), std::string(ValueBytesOf(key, options), '\0'), options.put.ttl});
+          {KeyOf(key, options), std::string(ValueBytesOf(key, options), '\0'), options.put.ttl});
       FillValue(key, &entries.back().value);
     }
     for (const Result<Version>& written :

@@ -82,13 +82,6 @@ struct LoadResult {
   void Add(const LoadResult& other);
 };
 
-/// The size of that key's value. Where sizes vary, one value in n has n times value_bytes or more:
-/// a Pareto distribution of shape 1, cut at value_bytes_max. Values of real stores have such a tail
-/// (Atikoglu et al., Workload Analysis of a Large-Scale Key-Value Store, 2012, section 5).
-std::size_t ValueBytesOf(std::uint64_t key, const LoadOptions& options);
-/// Of all keys, as that distribution expects it.
-std::size_t MeanValueBytes(const LoadOptions& options);
-
 /// How many values of that size LoadKeys sends at once. What a cluster takes is bounded by bytes
 /// too.
 constexpr std::uint64_t LoadAtOnce(std::size_t value_bytes) {

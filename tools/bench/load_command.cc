@@ -11,6 +11,7 @@
 #include "tools/bench/load.h"
 #include "tools/bench/plot.h"
 #include "tools/bench/processor_time.h"
+#include "tools/bench/records.h"
 #include "tools/cli/cluster_flags.h"
 #include "tools/cli/errors.h"
 #include "tools/cli/numbers.h"

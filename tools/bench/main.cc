@@ -139,9 +139,10 @@ std::vector<BenchCommand> LoadCommands() {
         .details =
             "a: half reads, half updates; b: 95 % reads; c: reads; d: reads of what was inserted"
             " last; e: short scans; f: reads, and read-modify-writes. Most requests are for a few"
-            " keys. e has keys of its own to load, 100 for each shard key. A scan ends with that,"
-            " and so has 34 entries in the mean, where YCSB has 50. What is read is checked for"
-            " being its key's value, not for being the newest: ringfort-chaos does that.",
+            " keys. e has keys of its own to load, 100 for each shard key, and inserts between"
+            " them. A scan ends with its shard key, and so has 34 entries in the mean at first,"
+            " where YCSB has 50. What is read is checked for being its key's value, not for being"
+            " the newest: ringfort-chaos does that.",
         .flags = ycsb},
        RunLoadCommand},
   };

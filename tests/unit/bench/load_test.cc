@@ -17,26 +17,6 @@ TEST(LoadAtOnce, IsBoundedByNumberAndByBytes) {
   EXPECT_EQ(LoadAtOnce(100'000'000), 1U);
 }
 
-TEST(ValueBytesOf, OneValueInNIsNTimesAsLong) {
-  constexpr std::uint64_t kKeys = 1'000'000;
-  LoadOptions options;
-  options.value_bytes = 100;
-  EXPECT_EQ(ValueBytesOf(1, options), 100U);
-  EXPECT_EQ(MeanValueBytes(options), 100U);
-  options.value_bytes_max = 50'000;
-  std::vector<double> sizes;
-  for (std::uint64_t key = 0; key < kKeys; ++key) {
-    sizes.push_back(static_cast<double>(ValueBytesOf(key, options)));
-  }
-  std::ranges::sort(sizes, std::greater<>());
-  EXPECT_EQ(sizes.front(), 50'000);
-  EXPECT_NEAR(sizes[kKeys / 100], 10'000, 300);
-  EXPECT_NEAR(sizes[kKeys / 2], 200, 2);
-  EXPECT_EQ(sizes.back(), 100);
-  EXPECT_NEAR(std::accumulate(sizes.begin(), sizes.end(), 0.0) / kKeys,
-              static_cast<double>(MeanValueBytes(options)), 15);
-}
-
 TEST(Ycsb, EachMixIsAHundredRequests) {
   for (const char* name : {"a", "b", "c", "d", "e", "f"}) {
     const Mix mix = YcsbWorkload(name).mix;
