@@ -442,8 +442,9 @@ struct ClientOptions {
 
 /// Called once. Runs on the client's own thread and must not block it: no blocking call of this
 /// client, and not its destruction. Only what needs no sending (an argument over its limit,
-/// kOverloaded by `pending_bytes_max`) is answered by the calling thread, before the Async call
-/// returns.
+/// kOverloaded by `pending_bytes_max`, kCancelled after Client::Drain or while the client is
+/// destroyed) is answered by the calling thread, before the Async call returns. So a callback that
+/// makes the next call must stop at those: else it calls itself until the stack overflows.
 template <typename T>
 using Callback = std::function<void(T)>;
 
