@@ -44,6 +44,21 @@ bool FollowersHold(Client& client, LogEnds* ends) {
   return held && std::ranges::all_of(served, std::identity());
 }
 
+/// By shard: the node that says that it serves it; 0 for none.
+Result<std::vector<std::uint32_t>> ServingPrimaries(Client& client) {
+  auto map = client.Map();
+  if (!map.ok()) return map.status();
+  std::vector<std::uint32_t> primaries(map->shards.size());
+  for (const NodeView& node : map->nodes) {
+    auto status = client.NodeStatus(node.id, {.timeout = std::chrono::seconds(2)});
+    if (!status.ok()) continue;
+    for (const ReplicaView& replica : status->replicas) {
+      if (replica.serving) primaries[replica.shard] = node.id;
+    }
+  }
+  return primaries;
+}
+
 }  // namespace
 
 bool Eventually(std::chrono::milliseconds limit, const std::function<bool()>& holds) {
@@ -192,17 +207,18 @@ Client LocalCluster::Connect(std::chrono::milliseconds timeout) const {
 }
 
 bool LocalCluster::Serves(Client& client) const {
-  auto map = client.Map();
-  if (!map.ok()) return false;
-  std::vector<bool> served(map->shards.size());
-  for (const NodeView& node : map->nodes) {
-    auto status = client.NodeStatus(node.id, {.timeout = std::chrono::seconds(2)});
-    if (!status.ok()) continue;
-    for (const ReplicaView& replica : status->replicas) {
-      if (replica.serving) served[replica.shard] = true;
-    }
-  }
-  return std::all_of(served.begin(), served.end(), [](bool serves) { return serves; });
+  const auto primaries = ServingPrimaries(client);
+  return primaries.ok() && !std::ranges::contains(*primaries, 0U);
+}
+
+std::uint32_t LocalCluster::PrimaryOf(Client& client, std::string_view shard_key) const {
+  std::uint32_t primary = 0;
+  Eventually(std::chrono::seconds(30), [&] {
+    const auto primaries = ServingPrimaries(client);
+    if (primaries.ok()) primary = (*primaries)[client.ShardOf(shard_key)];
+    return primary != 0;
+  });
+  return primary;
 }
 
 bool Settled(Client& admin) {
@@ -225,18 +241,15 @@ bool LocalCluster::CatchesUp(Client& client, std::chrono::milliseconds limit) co
 }
 
 std::uint32_t LocalCluster::Busiest(Client& client) const {
-  auto map = client.Map();
-  RF_CHECK(map.ok()) << map.status().ToString();
+  const auto primaries = ServingPrimaries(client);
+  RF_CHECK(primaries.ok()) << primaries.status().ToString();
   std::uint32_t busiest = 1;
   std::ptrdiff_t most = -1;
-  for (const NodeView& node : map->nodes) {
-    auto status = client.NodeStatus(node.id, {.timeout = std::chrono::seconds(2)});
-    if (!status.ok()) continue;
-    const auto led = std::count_if(status->replicas.begin(), status->replicas.end(),
-                                   [](const ReplicaView& replica) { return replica.serving; });
+  for (std::uint32_t node = 1; node <= addresses_.size(); ++node) {
+    const auto led = std::ranges::count(*primaries, node);
     if (led <= most) continue;
     most = led;
-    busiest = node.id;
+    busiest = node;
   }
   return busiest;
 }

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "ringfort/admin.h"
@@ -86,6 +87,9 @@ class LocalCluster {
   [[nodiscard]] bool CaughtUp(Client& client) const;
   /// Waits at most `limit` until the same holds for what each primary had when it was first seen.
   [[nodiscard]] bool CatchesUp(Client& client, std::chrono::milliseconds limit) const;
+  /// The node that serves the shard of this key; 0 if none does within 30 s. The map's hint does
+  /// not do: the node that gives it may not have heard of the primary yet.
+  [[nodiscard]] std::uint32_t PrimaryOf(Client& client, std::string_view shard_key) const;
   /// The node that leads the most shards.
   [[nodiscard]] std::uint32_t Busiest(Client& client) const;
 

@@ -133,19 +133,22 @@ TEST_P(DataApiTest, LimitsAreNamedBeforeAnythingIsSent) {
 
 TEST_P(DataApiTest, WritesHappenOnceThoughAPrimaryDies) {
   ASSERT_TRUE(client_.Increment("once", 1).ok());
-  std::atomic<int> counted{1};
+  Client operators = world_->Connect();
+  int counted = 1;
+  std::atomic<bool> killed{false};
   std::thread service([&] {
-    for (int i = 0; i < 200; ++i) {
+    // However long the kill takes, it falls between the first increment and the last.
+    for (int left = 200; left > 0; left -= killed ? 1 : 0) {
       const auto count = client_.Increment("once", 1);
       ASSERT_TRUE(count.ok()) << count.status().ToString();
       EXPECT_EQ(*count, ++counted);
     }
   });
-  Client operators = world_->Connect();
   world_->KillPrimaryOf(operators, "once");
+  killed = true;
   service.join();
   world_->StartAgain();
-  EXPECT_EQ(client_.Get("once")->value, "201");
+  EXPECT_EQ(client_.Get("once")->value, std::to_string(counted));
 }
 
 INSTANTIATE_TEST_SUITE_P(Worlds, DataApiTest, testing::ValuesIn(DataApiWorlds()),

@@ -26,9 +26,7 @@ class RealNodes final : public DataApiWorld {
   Client Connect() override { return cluster_.Connect(seconds(10)); }
   void Pass(milliseconds time) override { std::this_thread::sleep_for(time); }
   void KillPrimaryOf(Client& client, std::string_view shard_key) override {
-    const auto map = client.Map();
-    ASSERT_TRUE(map.ok()) << map.status().ToString();
-    killed_ = map->shards[client.ShardOf(shard_key)].primary_hint;
+    killed_ = cluster_.PrimaryOf(client, shard_key);
     ASSERT_GT(killed_, 0U);
     cluster_.Kill(killed_);
   }
