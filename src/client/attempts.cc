@@ -114,7 +114,7 @@ void Engine::Ask(Call* call) {
 void Engine::AskAll(CallQueue* calls) {
   while (!calls->empty()) {
     Call* call = calls->front();
-    call->queued.Leave();
+    call->LeaveQueue();
     Ask(call);
   }
 }
@@ -155,8 +155,14 @@ Node* Engine::ChooseReplica(Call* call) {
     std::vector<Node*> good;
     std::copy_if(replicas.begin(), replicas.end(), std::back_inserter(good),
                  [&](const Node* node) { return node->trust == Trust::kGood && may_ask(node); });
-    const auto is_throttled = [call](const Node* node) { return IsThrottled(*node, *call); };
-    if (!std::ranges::all_of(good, is_throttled)) std::erase_if(good, is_throttled);
+    const auto avoid = [&good](const auto& is_bad) {
+      if (!std::ranges::all_of(good, is_bad)) std::erase_if(good, is_bad);
+    };
+    avoid([call](const Node* node) { return IsThrottled(*node, *call); });
+    // Its turn has come. It may still go to a quicker replica, but not to the end of another queue.
+    if (call->stage == Call::Stage::kWaitsForRoom) {
+      avoid([&](const Node* node) { return !MayLeaveNow(*call, *node); });
+    }
     if (!good.empty()) return take(ChooseNearest(good));
   }
   Trust best = Trust::kUnresponsive;
@@ -210,6 +216,19 @@ Engine::Waiting& Engine::WaitingAt(const Node* node) {
   return *waiting_[node->number];
 }
 
+bool Engine::MayLeaveNow(const Call& call, const Node& node) {
+  const Waiting& waiting = WaitingAt(&node);
+  const auto is_not_before = [&](Flow flow) {
+    const bool wants_room = !waiting.for_window[flow].empty() ||
+                            (!waiting.for_throttle[flow].empty() && !IsThrottled(node, flow));
+    return !wants_room || (flow != call.flow() && MayPass(call, node));
+  };
+  const bool in_turn =
+      serving_ == &node || std::ranges::all_of(kFlows, is_not_before) || call.is_for_session();
+  return in_turn && !IsThrottled(node, call) &&
+         node.window.HasRoom(Charge(call, node), call.flow());
+}
+
 void Engine::SendInTurn(Call* call, Node* node) {
   // The rest is few and small, and operators need it most when there is no room.
   if (!call->is_for_shard()) return Send(call, node);
@@ -217,14 +236,7 @@ void Engine::SendInTurn(Call* call, Node* node) {
   if (call->unanswered_by == node && node->trust == Trust::kGood) {
     node->window.Returned(charge, call->unanswered_since, loop_.Now(), call->way());
   }
-  const Waiting& waiting = WaitingAt(node);
-  const auto is_not_before = [&](Flow flow) {
-    const bool wants_room = !waiting.for_window[flow].empty() ||
-                            (!waiting.for_throttle[flow].empty() && !IsThrottled(*node, flow));
-    return !wants_room || (flow != call->flow() && MayPass(*call, *node));
-  };
-  const bool in_turn = serving_ == node || std::ranges::all_of(kFlows, is_not_before);
-  if (!in_turn || IsThrottled(*node, *call) || !node->window.HasRoom(charge, call->flow())) {
+  if (!MayLeaveNow(*call, *node)) {
     // Nobody stands in line at a node that does not answer.
     return node->trust == Trust::kGood ? WaitForRoom(call, node) : PauseAfterRound(call);
   }
@@ -244,10 +256,12 @@ void Engine::WaitForRoom(Call* call, Node* node) {
   call->asked = node;
   call->asked_mask &= ~MaskBit(routing_.Replicas(ShardId(call->request.shard())), node);
   wheel_.Set(&call->alarm, call->deadline);
-  call->turn = ++turns_;
+  ++node->waiting;
   Waiting& waiting = WaitingAt(node);
   PerFlow<CallQueue>& queues =
       IsThrottled(*node, *call) ? waiting.for_throttle : waiting.for_window;
+  if (call->is_for_session()) return queues[call->flow()].PushFront(call);
+  call->turn = ++turns_;
   queues[call->flow()].PushBack(call);
 }
 
@@ -283,7 +297,7 @@ void Engine::ServeWaiting(Node* node) {
   if (shut_down_) return;
   const Node* before = std::exchange(serving_, node);
   while (Call* call = NextWithRoom(node)) {
-    call->queued.Leave();
+    call->LeaveQueue();
     if (loop_.Now() >= call->deadline) {
       OnDeadline(call);
     } else {

@@ -122,7 +122,7 @@ struct Call {
   /// kNeedsSession: in its shard's queue for a session.
   /// kWaitsForRoom: in the queue of the node that it would ask.
   Hook queued;
-  /// kWaitsForRoom: who has begun to wait later has a higher one.
+  /// kWaitsForRoom: who has begun to wait later has a higher one; 0 goes before all.
   std::uint64_t turn = 0;
   /// The next of deadline, try's timeout, and end of the pause.
   TimerWheel::Alarm alarm;
@@ -172,6 +172,19 @@ struct Call {
   std::uint32_t refusals = 0;
   [[nodiscard]] bool is_for_shard() const {
     return target == Target::kPrimary || target == Target::kAnyReplica;
+  }
+  /// It opens or keeps a session. Writes may wait for it, so it stands behind no other call.
+  [[nodiscard]] bool is_for_session() const {
+    return request.has_open_session() || request.has_keep_session();
+  }
+  /// Where other calls may wait for its room, or behind it; null nowhere.
+  [[nodiscard]] Node* holds_up() const {
+    return charged > 0 || stage == Stage::kWaitsForRoom ? asked : nullptr;
+  }
+  /// Whichever it is in, if any.
+  void LeaveQueue() {
+    if (stage == Stage::kWaitsForRoom && queued.linked()) --asked->waiting;
+    queued.Leave();
   }
   [[nodiscard]] Flow flow() const {
     if (is_write || is_change) return Flow::kWrites;

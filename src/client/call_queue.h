@@ -11,7 +11,7 @@ namespace ringfort::client {
 
 using CallQueue = IntrusiveList<Call, &Call::queued>;
 
-/// The oldest of `waiting`, which is not empty. But where more comes than is served, the oldest
+/// The first of `waiting`, which is not empty. But where more comes than is served, the oldest
 /// call is always about to end, and the node would work for nobody. Then the newest goes first
 /// (Maurer, Fail at Scale, 2015, "Adaptive LIFO"). `latency`: what an answer has lately taken.
 inline Call* NextOf(const CallQueue& waiting, Duration latency, MonotonicTime now) {

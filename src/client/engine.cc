@@ -135,12 +135,17 @@ void Engine::OnStop(std::uint64_t number) {
 }
 
 void Engine::Cancel(Call* call, std::string why) {
-  Node* asked = call->charged > 0 ? call->asked : nullptr;
+  Node* const asked = call->holds_up();
   Fail(call, {Code::kCancelled, std::move(why)});
   if (asked != nullptr) ServeWaiting(asked);
 }
 
 void Engine::OnAlarm(Call* call) {
+  if (call->stage == Call::Stage::kWaitsForRoom) {  // Its only alarm is its deadline.
+    Node* const node = call->asked;
+    OnDeadline(call);
+    return ServeWaiting(node);  // The next one may be smaller.
+  }
   if (loop_.Now() >= call->deadline) return OnDeadline(call);
   if (call->stage == Call::Stage::kHeld) return batcher_.OnOverdue();
   if (call->stage == Call::Stage::kTrying) {
@@ -232,7 +237,7 @@ void Engine::Finish(Call* call, wire::Answer&& result) {
   std::unique_ptr<Call> finished(call);
   wheel_.Clear(&call->alarm);
   call->active.Leave();
-  call->queued.Leave();
+  call->LeaveQueue();
   if (call->session != nullptr) sessions_.Finish(call);
   if (call->number != 0) stoppable_.erase(call->number);
   call->on_stop.reset();

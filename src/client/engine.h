@@ -124,7 +124,7 @@ class Engine : private Sessions::Host {
   void Fail(Call* call, Status why);
   /// Takes back the try that is under way, if there is one.
   void GiveTryUp(Call* call);
-  /// Fails it, and gives its room at the node to those who wait there.
+  /// Fails it, and gives its room or its turn at the node to those who wait there.
   void Cancel(Call* call, std::string why);
   void OnSessionReady(Call* write) override;
   void OnSessionRefused(Call* write, const Status& why) override { Fail(write, why); }
@@ -140,6 +140,8 @@ class Engine : private Sessions::Host {
   Node* ChooseReplica(Call* call);
   Node* ChooseCandidate(Call* call);
   void FillCandidates(Call* call);
+  /// It has room on the way to the node, and no call there goes before it.
+  [[nodiscard]] bool MayLeaveNow(const Call& call, const Node& node);
   /// Sends the call, or lets it wait until there is room on the way to the node.
   void SendInTurn(Call* call, Node* node);
   void WaitForRoom(Call* call, Node* node);

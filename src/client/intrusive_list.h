@@ -51,15 +51,8 @@ class IntrusiveList {
   [[nodiscard]] T* back() const { return static_cast<T*>(end_.previous_->owner_); }
 
   /// The element is in no list by this hook.
-  void PushBack(T* element) {
-    Hook& hook = element->*kHook;
-    RF_CHECK(!hook.linked());
-    hook.owner_ = element;
-    hook.previous_ = end_.previous_;
-    hook.next_ = &end_;
-    end_.previous_->next_ = &hook;
-    end_.previous_ = &hook;
-  }
+  void PushBack(T* element) { InsertBefore(&end_, element); }
+  void PushFront(T* element) { InsertBefore(end_.next_, element); }
 
   /// Moves all elements of `other` to the end of this list.
   void Splice(IntrusiveList* other) {
@@ -74,6 +67,16 @@ class IntrusiveList {
   }
 
  private:
+  static void InsertBefore(Hook* next, T* element) {
+    Hook& hook = element->*kHook;
+    RF_CHECK(!hook.linked());
+    hook.owner_ = element;
+    hook.previous_ = next->previous_;
+    hook.next_ = next;
+    next->previous_->next_ = &hook;
+    next->previous_ = &hook;
+  }
+
   Hook end_;
 };
 

@@ -40,6 +40,8 @@ struct Node {
   std::uint64_t answers = 0;
   /// Requests without an answer yet.
   std::uint32_t in_flight = 0;
+  /// Calls that wait for room on the way to it.
+  std::uint32_t waiting = 0;
   /// Why it did not answer when it last did not; names the node. Ok when it never failed.
   Status last_error;
   /// Since when it has not been trusted; kNever while it is.

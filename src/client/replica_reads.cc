@@ -15,7 +15,7 @@ constexpr Duration kLeastCost = std::chrono::microseconds(50);
 
 /// How long a read may take there, more or less.
 Duration Cost(const Node& node) {
-  return (node.latency.mean() + kLeastCost) * (node.in_flight + 1);
+  return (node.latency.mean() + kLeastCost) * (node.in_flight + node.waiting + 1);
 }
 
 }  // namespace
@@ -70,7 +70,7 @@ void Engine::Hedge(Call* call) {
   hedge->done = [this, call](wire::Answer&& answer) {
     call->hedge = nullptr;
     if (!answer.ok()) return;  // The first one goes on.
-    Node* const asked = call->charged > 0 ? call->asked : nullptr;
+    Node* const asked = call->holds_up();
     GiveTryUp(call);
     Finish(call, std::move(answer));
     if (asked != nullptr) ServeWaiting(asked);

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 
 #include <array>
+#include <functional>
+#include <stop_token>
 
 #include "tests/unit/client/client_fixture.h"
 
@@ -387,6 +389,76 @@ TEST_F(BusyNode, SmallCallsDoNotWaitForLargeOnes) {
   const auto last = Put(KeyIn(0), "small");
   EXPECT_LT(Wait(sent).value(), Wait(waits).value());
   EXPECT_LT(Wait(waits).value(), Wait(last).value()) << "no write passes another";
+}
+
+// The run: the small put had room once the second large one had left the queue. Nobody sent it.
+TEST_F(BusyNode, ACallThatLeavesTheQueueLetsTheNextOneGo) {
+  Await(Put(KeyIn(0), "v"));
+  cluster_.service_time = [](std::uint32_t, const proto::Request& request) {
+    return request.ByteSizeLong() > 1000 ? Duration(2s) : Duration(0);
+  };
+  const std::string value(std::size_t{8} << 20, 'x');
+  Put(KeyIn(0), value);
+
+  Put(KeyIn(0), value, {.timeout = 100ms});
+  EXPECT_TRUE(Wait(Put(KeyIn(0), "small", {.timeout = 150ms})).ok()) << "behind one that ends";
+
+  std::stop_source stop;
+  Put(KeyIn(0), value, {.stop = stop.get_token()});
+  const auto small = Put(KeyIn(0), "small", {.timeout = 50ms});
+  loop_.RunFor(10ms);
+  stop.request_stop();
+  EXPECT_TRUE(Wait(small).ok()) << "behind one that is stopped";
+}
+
+// The run: the call that opens the session stood behind all gets. It missed its own deadline there,
+// and began again at the end of the queue.
+TEST_F(BusyNode, TheFirstPutToAShardDoesNotWaitForGets) {
+  cluster_.SetPrimaries(1);
+  Await(Get(KeyIn(1)));
+  ServeOneByOne(1e9, 1ms);
+  const std::string key = KeyIn(0);
+  for (int i = 0; i < 20'000; ++i) Get(key, {.timeout = 60s});
+  loop_.RunFor(5s);  // Until the window is as narrow as the node is slow.
+  const Status put = Wait(Put(KeyIn(1), "v", {.timeout = 1s})).status();
+  EXPECT_TRUE(put.ok()) << put.ToString();
+}
+
+// The run: a read whose turn had come drew its replica anew, and stood at the end of another queue.
+TEST_F(BusyNode, AReadOfAnyReplicaKeepsItsPlace) {
+  ServeOneByOne(1e9, 1ms);
+  const std::string key = KeyIn(0);
+  const GetOptions options{.timeout = 60s, .consistency = Consistency::kAnyReplica};
+  const MonotonicTime settled = loop_.Now() + 15s;  // At first the windows are too wide.
+  const MonotonicTime end = settled + 15s;
+  Duration longest{0};
+  const std::function<void()> get = [&] {
+    frontend_->Get(key, options, [&, began = loop_.Now()](const Result<Found>&) {
+      if (began > settled) longest = std::max(longest, loop_.Now() - began);
+      if (loop_.Now() < end) get();
+    });
+  };
+  for (int i = 0; i < 6000; ++i) get();
+  loop_.RunFor(90s);
+  EXPECT_LT(longest, 3s) << "three nodes answer 6,000 in 2 s";
+}
+
+TEST_F(BusyNode, ReadsLeaveTheQueueOfASlowReplica) {
+  cluster_.service_time = [this](std::uint32_t node, const proto::Request&) {
+    if (node != 1) return Duration(0);
+    free_at_[node] = std::max(free_at_[node], loop_.Now()) + 3ms;
+    return free_at_[node] - loop_.Now();
+  };
+  const std::string key = KeyIn(0);
+  std::vector<Handle<Result<Found>>> gets;
+  for (int i = 0; i < 80'000; ++i) {
+    gets.push_back(Get(key, {.timeout = 2s, .consistency = Consistency::kAnyReplica}));
+    loop_.RunFor(100us);
+  }
+  const auto failed = [this](const auto& get) {
+    return Wait(get).status().code() != Code::kNotFound;
+  };
+  EXPECT_EQ(std::ranges::count_if(gets, failed), 0);
 }
 
 /// Scans of KeyIn(0) find so many bytes, and take 200 ms. Other calls take no time.
