@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/failed_cursor.h"
 #include "storage/shard_store.h"
 
 namespace ringfort::replica {
@@ -24,7 +25,7 @@ class LostData final : public storage::ShardData {
     return why_;
   }
   [[nodiscard]] std::unique_ptr<storage::Cursor> OpenCursor() override {
-    return std::make_unique<NoCursor>(why_);
+    return std::make_unique<storage::FailedCursor>(why_);
   }
   Status Apply(const std::vector<storage::Mutation>&, storage::Applied, bool) override {
     return why_;
@@ -38,15 +39,6 @@ class LostData final : public storage::ShardData {
   [[nodiscard]] std::uint64_t size_bytes() const override { return 0; }
 
  private:
-  class NoCursor final : public storage::Cursor {
-   public:
-    explicit NoCursor(Status why) : why_(std::move(why)) {}
-    Result<bool> Next(std::size_t, const Visit&) override { return why_; }
-
-   private:
-    const Status why_;
-  };
-
   const Status why_;
   const storage::Applied applied_;
 };

@@ -254,6 +254,21 @@ Status RocksStore::MarkDamaged(Name name, const Status& damage) {
                               " (check the disk)"};
 }
 
+void RocksStore::MarkFailedCompactions() {
+  if (!marks_->any_met()) return;
+  const auto is_left_to_us = [this](Name name) {
+    const std::lock_guard lock(mutex_);
+    const auto found = families_.find(name);
+    return found != families_.end() && found->second.damage.ok() && found->second.open.expired();
+  };
+  for (const Name name : List()) {
+    if (closing_ || budgets_.writes->IsWaiting()) return;
+    const Status met = marks_->Met(FamilyName(name));
+    // Where no mark can be made, the next process finds the damage again.
+    if (!met.ok() && is_left_to_us(name)) MarkDamaged(name, met).IgnoreError();
+  }
+}
+
 }  // namespace ringfort::rocks
 
 #if defined(__SANITIZE_THREAD__)

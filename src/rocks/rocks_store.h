@@ -92,6 +92,11 @@ class RocksStore : public storage::ShardStore {
   /// stopped. The caller is that of Reclaim.
   int FitBaseLevels();
 
+  /// Calls MarkDamaged for each map that is not open and whose compaction has met damage, or
+  /// RocksDB would try it for ever. A replica marks its own; a void or quarantined copy has none.
+  /// To be called every few seconds. Not on a loop.
+  void MarkFailedCompactions();
+
   /// What flushes and compactions have written.
   [[nodiscard]] const WorkMeter& work() const { return *work_; }
   /// Since it was opened. It grows during a flush, which may take minutes. Counted only with

@@ -9,6 +9,7 @@
 #include "rocks/rocks_shard.h"
 #include "rocks/rocks_status.h"
 #include "storage/encoding.h"
+#include "storage/failed_cursor.h"
 #include "storage/page_builder.h"
 
 namespace ringfort::rocks {
@@ -260,7 +261,10 @@ Result<RangePage> RocksShard::ReadPage(const RangeQuery& query, ReadDepth depth,
 
 std::unique_ptr<storage::Cursor> RocksShard::OpenCursor() {
   const std::lock_guard lock(applying_);
-  WriteLast(/*may_wait=*/true).IgnoreError();  // The store has the error, and the node stops.
+  if (const Status last = WriteLast(/*may_wait=*/true); !last.ok()) {
+    // The data would be ahead of their mark [log.last-batch]. They are not damaged.
+    return std::make_unique<storage::FailedCursor>(Status(Code::kUnavailable, last.message()));
+  }
   return std::make_unique<RocksCursor>(place_.db, place_.family);
 }
 

@@ -1,6 +1,6 @@
 // What the data need though no write asks for it: early flushes (decision 0056), levels that fit
-// (0062), a pace for removals (0063), and the return of space: of deleted and expired entries
-// (0046), and of dropped replicas (0086).
+// (0062), a pace for removals (0063), an end of compactions that meet damage (0012), and the return
+// of space: of deleted and expired entries (0046), and of dropped replicas (0086).
 #pragma once
 
 #include <algorithm>
@@ -37,6 +37,7 @@ class StoreChores {
     if (room == storage::DiskRoom::kEnough) {
       if (loop_->Now() >= flush_from_) flush_from_ = loop_->Now() + store_->FlushEarly();
       store_->FitBaseLevels();
+      store_->MarkFailedCompactions();
     }
     ReclaimIfDue(room);
   }

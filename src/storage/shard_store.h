@@ -101,7 +101,7 @@ class Cursor {
   /// Visits the next entries: about `bytes_max` bytes of them, at least one. False: all were
   /// visited, and read whole. An error is final. kCorruption: the files are damaged. kIoError:
   /// the same read failed twice. kUnavailable: reads failed once each, and a new cursor may
-  /// succeed.
+  /// succeed; or the store has failed, and could not write the mark [log.last-batch].
   [[nodiscard]] virtual Result<bool> Next(std::size_t bytes_max, const Visit& visit) = 0;
 };
 

@@ -413,6 +413,19 @@ TEST_F(DiskTrouble, NothingIsFlushedUnaskedAfterAFlushFoundNoRoom) {
   EXPECT_EQ(served_->Get("large", storage::ReadDepth::kDisk).value(), std::nullopt);
 }
 
+// The run: the store failed while a snapshot was made. That had an entry which its mark had not, so
+// the follower applied it twice [log.last-batch].
+TEST_F(DiskTrouble, AStoreThatHasFailedShowsNoDataAheadOfTheirMark) {
+  Open();
+  ASSERT_TRUE(served_->Apply({Large()}, At(1), true).ok());
+  const auto other = store_->Open(kOther).value();
+  ASSERT_TRUE(other->Apply({Large()}, At(1), true).ok());
+  disk_->tables_until_failure = 1;
+  ASSERT_FALSE(other->Flush().ok());
+  const auto visit = [](std::string_view key, std::string_view) { ADD_FAILURE() << key; };
+  EXPECT_EQ(served_->OpenCursor()->Next(1 << 20, visit).status().code(), Code::kUnavailable);
+}
+
 TEST_F(DiskTrouble, ATableThatCannotBeMadeWaitsForRoom) {
   std::atomic<int> lines{0};
   Open({.on_failed = [](const Status&) { std::abort(); },

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <memory>
 #include <string>
 #include <thread>
@@ -14,6 +15,7 @@
 
 #include "rocks/rocks_store.h"
 #include "storage/encoding.h"
+#include "tests/unit/rocks/await.h"
 #include "tests/unit/rocks/scratch_dir.h"
 
 namespace ringfort::rocks {
@@ -57,6 +59,14 @@ Status ReadAll(const ShardData& data, bool reverse, ReadDepth depth, int* entrie
     const std::string& last = page.value().entries.back().key;
     (reverse ? *query.end : query.begin) = reverse ? last : storage::KeyAfter(last);
   }
+}
+
+/// Makes a table whose compaction reads all that the shard has.
+void FlushBothEnds(ShardData& data, std::uint64_t index) {
+  const std::vector<Mutation> mutations = {{.key = Key(0), .value = Value(0)},
+                                           {.key = Key(kEntries - 1), .value = Value(1)}};
+  ASSERT_TRUE(data.Apply(mutations, At(index), true).ok());
+  ASSERT_TRUE(data.Flush().ok());
 }
 
 class RocksDamage : public testing::Test {
@@ -217,12 +227,7 @@ TEST_F(RocksDamage,
   EXPECT_TRUE(data_->damage().ok()) << "nobody has read it yet";
   std::uint64_t index = 1;
   const auto flush_some = [&index](ShardData& data) {
-    for (int i = 0; i < 6; ++i) {
-      const std::vector<Mutation> mutations = {{.key = Key(0), .value = Value(0)},
-                                               {.key = Key(kEntries - 1), .value = Value(1)}};
-      ASSERT_TRUE(data.Apply(mutations, {LogIndex(++index), Term(1)}, true).ok());
-      ASSERT_TRUE(data.Flush().ok());
-    }
+    for (int i = 0; i < 6; ++i) FlushBothEnds(data, ++index);
   };
   flush_some(*data_);
   for (int i = 0; i < 1000 && data_->damage().ok(); ++i) std::this_thread::sleep_for(10ms);
@@ -255,6 +260,25 @@ TEST_F(RocksDamage,
   EXPECT_TRUE(data_->damage().ok()) << "these are other data";
 }
 
+// The run: a void copy has no replica that would mark it. RocksDB tried its compaction again and
+// again, and slept for a second after each, on the thread that compacts for all shards.
+TEST_F(RocksDamage, ACompactionThatMetDamageIsNotTriedForEver) {
+  FlipByte(file(), std::filesystem::file_size(file()) / 2);
+  Open();
+  data_ = store_->Open(kDamaged).value();
+  for (std::uint64_t index = 2; index < 8; ++index) FlushBothEnds(*data_, index);
+  ASSERT_TRUE(Await([this] { return !data_->damage().ok(); }, 10s));
+  data_.reset();
+  const auto compacts = [this] {
+    const auto figures = store_->Figures();
+    return std::map(figures.begin(), figures.end()).at("num-running-compactions") > 0;
+  };
+  store_->MarkFailedCompactions();
+  // It rests once it was not seen at work for so long.
+  EXPECT_TRUE(Await([&] { return !Await(compacts, 300ms); }, 10s));
+  EXPECT_TRUE(store_->health().ok()) << store_->health().ToString();
+}
+
 // Whoever found the damage by a read: the process that runs compacts the files no more, either.
 // The run: the export waits for a compaction that never comes, on the one thread for all snapshots.
 TEST_F(RocksDamage, AnExportOfMarkedDataEnds) {
@@ -273,12 +297,7 @@ TEST_F(RocksDamage, AMarkKeepsTheFilesAsTheyAre) {
   Open();
   data_ = store_->Open(kDamaged).value();
   ASSERT_TRUE(store_->MarkDamaged(kDamaged, Status(Code::kCorruption, "a bad block")).ok());
-  for (std::uint64_t index = 2; index < 10; ++index) {
-    const std::vector<Mutation> mutations = {{.key = Key(0), .value = Value(0)},
-                                             {.key = Key(kEntries - 1), .value = Value(1)}};
-    ASSERT_TRUE(data_->Apply(mutations, {LogIndex(index), Term(1)}, true).ok());
-    ASSERT_TRUE(data_->Flush().ok());
-  }
+  for (std::uint64_t index = 2; index < 10; ++index) FlushBothEnds(*data_, index);
   // What comes after a compaction that was scheduled waits for it.
   ASSERT_TRUE(store_->Create({{ShardId(2), Generation(1)}}).ok());
   auto other = store_->Open({ShardId(2), Generation(1)}).value();
