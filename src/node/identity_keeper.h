@@ -12,7 +12,8 @@
 
 namespace ringfort::node {
 
-/// Lives on the control loop; its disk work on the pool.
+/// Lives on the control loop; its disk work on a pool that no client's read can fill: a peer that
+/// has started anew is not heard before that is stored.
 class IdentityKeeper {
  public:
   IdentityKeeper(proto::Identity identity, storage::IdentityStore* store, env::Loop* control,

@@ -246,6 +246,21 @@ TEST_F(BeginTest, SaysWhatItWaitsForUntilItsReplicasAreLoaded) {
   EXPECT_THAT(lines_, testing::Not(testing::Contains("serving")));
 }
 
+// The run: four long scans fill the pool. Nothing that a restarted peer says counts before its
+// start is stored, and that waited for them.
+TEST_F(BeginTest, APeersNewStartIsStoredThoughReadsFillThePool) {
+  log_pool_is_free_ = true;
+  Start(/*in_order=*/false);
+  while (process_->pool.RunNewest()) process_->loop.RunTasks();
+  env::PeerIdentity restarted = Knowing(2);
+  restarted.boot = BootNumber(2);
+  process_->node->OnConnected(restarted, true);
+  process_->loop.RunTasks();
+  EXPECT_TRUE(std::ranges::any_of(identity_.stored.seen(), [](const proto::SeenLife& seen) {
+    return seen.node() == 2 && seen.life().boot() == 2;
+  }));
+}
+
 // Thousands of clients ask again and again while one shard has no primary.
 TEST_F(BeginTest, AClientThatHasTheMapIsNotSentIt) {
   Start();

@@ -84,6 +84,7 @@ class LoneNodeTest : public testing::Test {
     services.pool = in_order ? static_cast<env::Executor*>(&process_->loop) : &process_->pool;
     services.apply_pool = services.log_pool = services.chunk_pool = services.shard_pool =
         services.pool;
+    if (log_pool_is_free_) services.log_pool = &process_->loop;
     services.transport = &process_->transport;
     services.log = log_.get();
     services.shards = &shards_;
@@ -174,6 +175,8 @@ class LoneNodeTest : public testing::Test {
   FeatureLevel peers_know_;
   /// The other nodes take this start, once it has begun.
   bool introduces_ = true;
+  /// The work of that pool is done in order, also where the test drives the others.
+  bool log_pool_is_free_ = false;
   Status fatal_;
   int removed_ = 0;
   std::vector<std::string> lines_;
