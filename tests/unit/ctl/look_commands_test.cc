@@ -196,6 +196,13 @@ TEST_F(LookCommands, DoctorWaitsForAnElectionAlsoWhileANodeIsDown) {
   EXPECT_EQ(doctor.code, cli::kFailed) << doctor.out;
 }
 
+// The run: the first heartbeat of a cluster that had just started was slow.
+TEST_F(LookCommands, DoctorWaitsForASlowRoundTripToPass) {
+  cluster_->nodes_later = cluster_->nodes;
+  cluster_->nodes[3].counters.push_back({"peer_1_round_trip_us", 80'000});
+  EXPECT_EQ(Ctl({"doctor"}).out, "all is well: 3 nodes, 4 shards\n");
+}
+
 // The run: a node was frozen a second ago. The meta group still counted its replicas as healthy.
 TEST_F(LookCommands, DoctorWaitsUntilTheMetaGroupHasMissedASilentNode) {
   cluster_->nodes.erase(3);

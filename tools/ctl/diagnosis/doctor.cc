@@ -9,6 +9,7 @@
 #include "ringfort/admin.h"
 #include "tools/cli/errors.h"
 #include "tools/ctl/diagnosis/findings.h"
+#include "tools/ctl/diagnosis/replica_findings.h"
 #include "tools/ctl/output/cluster_text.h"
 #include "tools/survey/survey.h"
 
@@ -51,7 +52,7 @@ bool MayPass(const survey::Survey& survey, const ClusterStateView& state) {
       std::all_of(survey.nodes.begin(), survey.nodes.end(), [](const survey::NodeReport& report) {
         return report.status.has_value() || report.node.state == NodeState::kRemoved;
       });
-  return !survey.has_primaries() || (all_up && SomeVotersAreIll(state));
+  return !survey.has_primaries() || (all_up && (SomeVotersAreIll(state) || SomePeerIsSlow(survey)));
 }
 
 Result<Evidence> Gather(Client& client, std::chrono::milliseconds timeout) {

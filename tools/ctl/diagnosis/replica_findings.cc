@@ -206,12 +206,16 @@ void AddHot(const std::string& name, const ReplicaView& replica, Findings* findi
                        "a max_age from all replicas"});
 }
 
-/// Of a counter peer_N_round_trip_us: N. Empty: it is another counter.
-std::string RoundTripPeer(const std::string& counter) {
+/// Of a counter peer_N_round_trip_us that is too high: N. Otherwise empty.
+std::string SlowPeer(const CounterView& counter) {
+  constexpr std::uint64_t kRoundTripMaxUs = 50'000;
   constexpr std::string_view kBefore = "peer_";
   constexpr std::string_view kAfter = "_round_trip_us";
-  if (!counter.starts_with(kBefore) || !counter.ends_with(kAfter)) return {};
-  return counter.substr(kBefore.size(), counter.size() - kBefore.size() - kAfter.size());
+  const std::string& name = counter.name;
+  if (counter.value < kRoundTripMaxUs || !name.starts_with(kBefore) || !name.ends_with(kAfter)) {
+    return {};
+  }
+  return name.substr(kBefore.size(), name.size() - kBefore.size() - kAfter.size());
 }
 
 void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool all_served,
@@ -247,9 +251,7 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool a
       AddApplyLag(name, std::chrono::milliseconds(counter.value), findings);
     }
     if (counter.value == 0) continue;
-    constexpr std::uint64_t kRoundTripMaxUs = 50'000;
-    if (const std::string peer = RoundTripPeer(counter.name);
-        !peer.empty() && counter.value >= kRoundTripMaxUs) {
+    if (const std::string peer = SlowPeer(counter); !peer.empty()) {
       findings->push_back({Severity::kWarning, "node " + peer + " is slow to answer " + name,
                            "a heartbeat and its answer take " +
                                Milliseconds(std::chrono::microseconds(counter.value)),
@@ -371,6 +373,13 @@ void AddCrowded(const survey::Survey& survey, Findings* findings) {
 }
 
 }  // namespace
+
+bool SomePeerIsSlow(const survey::Survey& survey) {
+  const auto is_slow = [](const CounterView& counter) { return !SlowPeer(counter).empty(); };
+  return std::ranges::any_of(survey.nodes, [&](const survey::NodeReport& report) {
+    return report.status && std::ranges::any_of(report.status->counters, is_slow);
+  });
+}
 
 std::vector<Finding> ReplicaFindings(const survey::Survey& survey, bool meta_serves) {
   const bool all_served = meta_serves && survey.has_primaries();

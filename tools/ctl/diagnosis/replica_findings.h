@@ -8,6 +8,9 @@
 
 namespace ringfort::ctl {
 
+/// By the mean of a node's last heartbeats: one stall keeps that high for about a second.
+bool SomePeerIsSlow(const survey::Survey& survey);
+
 std::vector<Finding> ReplicaFindings(const survey::Survey& survey, bool meta_serves);
 
 }  // namespace ringfort::ctl
