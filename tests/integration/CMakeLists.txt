@@ -31,7 +31,7 @@ if(TARGET ringfortd AND TARGET ringfort_sdk AND TARGET ringfort_bench)
   target_link_libraries(integration_verify PRIVATE ringfort_ctl ringfort_rocks)
   target_link_libraries(integration_trust PRIVATE ringfort_tls ringfort_wal)
   target_link_libraries(integration_old_copy PRIVATE ringfort_ctl)
-  target_link_libraries(integration_recovery PRIVATE ringfort_ctl)
+  target_link_libraries(integration_recovery PRIVATE ringfort_ctl ringfort_wal)
   target_link_libraries(integration_replay PRIVATE ringfort_ctl)
   add_dependencies(integration_faulty_disk ringfort_machine_shim)
   target_compile_definitions(integration_faulty_disk PRIVATE

@@ -45,12 +45,10 @@ class Accounting : public testing::Test {
     end_ = std::chrono::steady_clock::now() + limit;
     for (auto& writer : writers_) {
       threads_.emplace_back([this, writer = writer.get()] {
-        // In slices, so that the test can end them, and counts what they have reached.
+        // In slices, so that the test can end them.
         while (std::chrono::steady_clock::now() < end_ && !stop_) {
-          const std::uint64_t before = writer->acked();
           writer->Run(
               std::min(end_, std::chrono::steady_clock::now() + std::chrono::milliseconds(200)));
-          acked_ += writer->acked() - before;
         }
       });
     }
@@ -62,7 +60,12 @@ class Accounting : public testing::Test {
     threads_.clear();
   }
 
-  std::uint64_t Acked() const { return acked_; }
+  /// Up to this moment.
+  std::uint64_t Acked() const {
+    std::uint64_t acked = 0;
+    for (const auto& writer : writers_) acked += writer->acked();
+    return acked;
+  }
 
   void Account() {
     Client client = cluster_.Connect(std::chrono::seconds(20));
@@ -92,7 +95,6 @@ class Accounting : public testing::Test {
   std::vector<std::unique_ptr<bench::LedgerWriter>> writers_;
   std::vector<std::thread> threads_;
   std::atomic<bool> stop_{false};
-  std::atomic<std::uint64_t> acked_{0};
   std::chrono::steady_clock::time_point end_;
 };
 

@@ -10,9 +10,9 @@ TEST_F(Accounting, OfKillsOfThePrimaryAgainAndAgain) {
   StartWriters(6, seconds(120));
   Client admin = cluster_.Connect();
   for (int kill = 0; kill < 8; ++kill) {
-    const std::uint64_t before = Acked();
     const std::uint32_t victim = cluster_.Busiest(admin);
     cluster_.Kill(victim);
+    const std::uint64_t before = Acked();
     ASSERT_TRUE(Eventually(seconds(20), [&] { return cluster_.Serves(admin); })) << "kill " << kill;
     ASSERT_TRUE(Eventually(seconds(20), [&] { return Acked() > before + 50; })) << "kill " << kill;
     cluster_.Start(victim);

@@ -22,7 +22,7 @@ namespace {
 using LogEnds = std::map<std::pair<std::uint32_t, std::uint64_t>, std::uint64_t>;
 
 /// Every node is up, every shard is served, and every follower votes and holds its primary's log up
-/// to `ends`. Adds the primaries that are new to it.
+/// to `ends`, which is committed. Adds the primaries that are new to it.
 bool FollowersHold(Client& client, LogEnds* ends) {
   auto map = client.Map();
   if (!map.ok()) return false;
@@ -36,6 +36,7 @@ bool FollowersHold(Client& client, LogEnds* ends) {
       const std::uint64_t end =
           ends->try_emplace({replica.shard, replica.term}, replica.last).first->second;
       served[replica.shard] = true;
+      held = held && replica.commit >= end;  // Else a change of members may be half done.
       for (const FollowerView& follower : replica.followers) {
         held = held && follower.alive && !follower.learner && follower.match >= end;
       }

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "tests/integration/local_cluster.h"
+#include "tests/integration/stored_map.h"
 #include "tools/ctl/program.h"
 
 namespace ringfort::integration {
@@ -248,7 +249,8 @@ TEST_F(Recovery, FromAVoidCopyTheMapIsNewerThanAllThatItsNodeHasSeen) {
       return status.ok() && !status->void_copies.empty();
     })) << cluster_.Output(3);
   }
-  std::this_thread::sleep_for(seconds(3));  // Until it has stored the map.
+  ASSERT_TRUE(
+      Eventually(seconds(30), [&] { return StoredMap(cluster_.data_dir(3)).version() >= seen; }));
   for (const std::uint32_t node : {1U, 3U}) cluster_.Kill(node);
   begin_anew(3);
   {

@@ -14,6 +14,7 @@
 #include "ringfort/admin.h"
 #include "ringfort/disk.pb.h"
 #include "tests/integration/local_cluster.h"
+#include "tests/integration/stored_map.h"
 #include "tests/unit/net/loopback.h"
 #include "tls/authority.h"
 #include "tls/files.h"
@@ -566,12 +567,8 @@ TEST_F(TrustTest, AForgottenFlagDoesNotOpenANode) {
     });
   };
   ASSERT_TRUE(is_noted("TLS"));
-  ASSERT_TRUE(Eventually(seconds(30), [&] {
-    const auto stored = wal::LoadBlob(cluster_.data_dir(3) / "identity");
-    proto::Identity identity;
-    return stored.ok() && identity.ParseFromString(stored->value()) &&
-           identity.map().protection() != 0;
-  }));
+  ASSERT_TRUE(
+      Eventually(seconds(30), [&] { return StoredMap(cluster_.data_dir(3)).protection() != 0; }));
   cluster_.Kill(3);
   cluster_.Start(3);
   EXPECT_EQ(cluster_.AwaitEnd(3, seconds(20)), 1);

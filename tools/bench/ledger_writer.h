@@ -1,6 +1,7 @@
 // One client that writes its own keys and keeps the account of them.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <random>
@@ -26,6 +27,7 @@ class LedgerWriter {
 
   [[nodiscard]] const std::vector<LedgerKey>& accounts() const { return accounts_; }
   [[nodiscard]] const ErrorCounts& errors() const { return errors_; }
+  /// Any thread may ask, also during Run.
   [[nodiscard]] std::uint64_t acked() const { return acked_; }
   [[nodiscard]] std::uint64_t unknown() const { return unknown_; }
   [[nodiscard]] std::uint64_t refused() const { return refused_; }
@@ -50,7 +52,7 @@ class LedgerWriter {
   std::vector<LedgerKey> accounts_;
   std::vector<Counter> counters_;
   ErrorCounts errors_;
-  std::uint64_t acked_ = 0;
+  std::atomic<std::uint64_t> acked_{0};
   std::uint64_t unknown_ = 0;
   std::uint64_t refused_ = 0;
   std::vector<std::string> violations_;

@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 CLUSTER = pathlib.Path(sys.argv.pop(1)).resolve() / "scripts/cluster"
@@ -106,7 +107,11 @@ class ClusterTest(unittest.TestCase):
         self.Expect(1, "resume", "2", says="node 2 is running")
 
         self.Expect(0, "restart", "3", says="node 3 started")
-        status = json.loads(self.Expect(0, "status", "--format=json"))
+        end = time.monotonic() + 10
+        while True:  # Primaries move back to their nodes, and each shard has none for a moment.
+            status = json.loads(self.Expect(0, "status", "--format=json"))
+            if status["summary"]["with_primary"] == 8 or time.monotonic() > end:
+                break
         self.assertEqual(status["summary"]["shards"], 8)
         self.assertEqual(status["summary"]["with_primary"], 8)
         self.assertEqual(sorted(node["id"] for node in status["nodes"]), [1, 2, 3])

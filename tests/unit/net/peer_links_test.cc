@@ -671,7 +671,9 @@ TEST(PeerLinksTest, AnOldCopyIsRefusedAndToldByAPeerThatRemembers) {
   EXPECT_GE(one.listener()->counters().closed_old_boot, 1U);
   // Whoever dials it refuses it, too.
   one.Know(2, two.port());
-  EXPECT_NE(one.lines.Next()->find("old copy"), std::string::npos);
+  std::optional<std::string> line = one.lines.Next();
+  while (line && !line->starts_with("no link to node 2")) line = one.lines.Next();
+  EXPECT_TRUE(line && line->contains("old copy")) << line.value_or("");
   EXPECT_FALSE(one.Send(2, env::Lane::kBulk, "nothing"));
 }
 
