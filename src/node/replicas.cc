@@ -40,8 +40,8 @@ std::unique_ptr<ShardLoop> Replicas::MakeLoop(env::Loop* loop) {
   ShardLoop::Services services;
   services.self = self_.node;
   services.loop = loop;
-  services.pools = {services_->pool, services_->apply_pool, services_->log_pool,
-                    services_->chunk_pool, services_->shard_pool};
+  services.pools = {services_->pool,       services_->apply_pool, services_->log_pool,
+                    services_->chunk_pool, services_->shard_pool, services_->checksum_pool};
   services.transport = services_->transport;
   services.log = services_->log;
   services.on_leads = [this](ShardId shard, std::optional<Term> term, std::vector<NodeId> peers) {

@@ -50,12 +50,13 @@ struct NodeServices {
   /// At least one; the first is the control loop, on which the transport's events come.
   std::vector<env::Loop*> loops;
   /// For work that blocks: replica::Pool says which for what, and `pool` is for all else. None of
-  /// the five waits for another, and the last two have one thread each.
+  /// them waits for another. `chunk_pool` and `shard_pool` have one thread each.
   env::Executor* pool;
   env::Executor* apply_pool;
   env::Executor* log_pool;
   env::Executor* chunk_pool;
   env::Executor* shard_pool;
+  env::Executor* checksum_pool;
   env::Transport* transport;
   storage::LogStore* log;
   storage::ShardStore* shards;

@@ -95,7 +95,7 @@ class ShardLoop final : public replica::Host {
     NodeId self;
     env::Loop* loop;
     /// By replica::Pool.
-    std::array<env::Executor*, 5> pools;
+    std::array<env::Executor*, 6> pools;
     env::Transport* transport;
     storage::LogStore* log;
     /// Called on the loop.

@@ -334,7 +334,8 @@ void Replica::ContinueSum(storage::Generation summed) {
            }
            sum_ = sum;
            if (is_damaged) OnDamaged(Status(Code::kCorruption, sum.error));
-         });
+         },
+         Pool::kChecksums);
 }
 
 }  // namespace ringfort::replica

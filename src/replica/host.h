@@ -35,6 +35,8 @@ enum class Pool : std::uint8_t {
   kChunks,
   /// What reads all files of a shard: minutes perhaps, and one at a time.
   kWholeShards,
+  /// The checksums of a verify: they would fill any pool that they shared.
+  kChecksums,
 };
 
 /// Its loop: when it runs, and who works for it.

@@ -35,8 +35,8 @@ class ShardChecksummer {
                    std::shared_ptr<const storage::ShardData> data,
                    std::unique_ptr<storage::Cursor> cursor);
 
-  /// Reads a piece of the data: a few milliseconds of work, so that clients' reads come between
-  /// pieces. Not on a loop.
+  /// Reads a piece of the data: little enough that other sums, and a stop, come between pieces.
+  /// Not on a loop.
   void Step();
   [[nodiscard]] bool done() const { return cursor_ == nullptr; }
   /// Whole once it is done.

@@ -16,6 +16,8 @@ namespace ringfort::server {
 namespace {
 
 constexpr std::size_t kLogParallelism = 2;
+/// So many shards `ringfortctl verify` takes at once.
+constexpr std::size_t kChecksumParallelism = 4;
 constexpr std::size_t kMonitorParallelism = 2;
 constexpr std::uint32_t kEventLinesPerSecond = 10;
 /// Of one shard's log: what its followers usually lack.
@@ -81,6 +83,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   log_pool_ = std::make_unique<net::BlockingPool>(kLogParallelism, "log-reads");
   chunk_pool_ = std::make_unique<net::BlockingPool>(1, "chunks");
   shard_pool_ = std::make_unique<net::BlockingPool>(1, "whole-shards");
+  checksum_pool_ = std::make_unique<net::BlockingPool>(kChecksumParallelism, "checksums");
   monitor_pool_ = std::make_unique<net::BlockingPool>(kMonitorParallelism, "monitor");
   node::NodeServices services;
   std::vector<net::EventLoop*> loops;
@@ -126,6 +129,7 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   services.log_pool = log_pool_.get();
   services.chunk_pool = chunk_pool_.get();
   services.shard_pool = shard_pool_.get();
+  services.checksum_pool = checksum_pool_.get();
   services.transport = links_.get();
   services.log = log_.get();
   services.shards = shards_.get();
@@ -234,8 +238,9 @@ Server::~Server() {
   if (links_ != nullptr) links_->Shutdown();
   if (shards_ != nullptr) shards_->EndWaiting();
   // Their tasks read the log, and wait for it.
-  for (net::BlockingPool* pool : {monitor_pool_.get(), pool_.get(), apply_pool_.get(),
-                                  log_pool_.get(), chunk_pool_.get(), shard_pool_.get()}) {
+  for (net::BlockingPool* pool :
+       {monitor_pool_.get(), pool_.get(), apply_pool_.get(), log_pool_.get(), chunk_pool_.get(),
+        shard_pool_.get(), checksum_pool_.get()}) {
     if (pool != nullptr) pool->Stop();
   }
   // Finishes what was handed in, while its callbacks still find the loops.

@@ -162,6 +162,7 @@ class Server final : private net::RequestHandler {
   std::unique_ptr<net::BlockingPool> log_pool_;
   std::unique_ptr<net::BlockingPool> chunk_pool_;
   std::unique_ptr<net::BlockingPool> shard_pool_;
+  std::unique_ptr<net::BlockingPool> checksum_pool_;
   /// For HTTP pages and the load history: they are needed most when the other pools wait.
   std::unique_ptr<net::BlockingPool> monitor_pool_;
   std::unique_ptr<env::TransportEvents> late_events_;

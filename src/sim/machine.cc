@@ -89,7 +89,7 @@ node::NodeServices Machine::Services() {
   node::NodeServices services;
   services.loops = {&running_->loop};
   services.pool = services.apply_pool = services.log_pool = services.chunk_pool =
-      services.shard_pool = &running_->pool;
+      services.shard_pool = services.checksum_pool = &running_->pool;
   services.transport = &running_->transport;
   services.log = &log_;
   services.shards = &shards_;

@@ -187,7 +187,8 @@ Result<raft::Copy> SimulatedNode::RecoverMeta(bool dry_run) {
 node::NodeServices SimulatedNode::Services() {
   node::NodeServices services;
   for (const auto& loop : process_->loops) services.loops.push_back(loop.get());
-  services.pool = services.log_pool = services.chunk_pool = &process_->pool;
+  services.pool = services.log_pool = services.chunk_pool = services.checksum_pool =
+      &process_->pool;
   services.apply_pool = services.shard_pool = &process_->store_pool;
   services.transport = &process_->transport;
   services.log = &log_;

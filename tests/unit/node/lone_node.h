@@ -83,7 +83,7 @@ class LoneNodeTest : public testing::Test {
     services.loops = {&process_->loop};
     services.pool = in_order ? static_cast<env::Executor*>(&process_->loop) : &process_->pool;
     services.apply_pool = services.log_pool = services.chunk_pool = services.shard_pool =
-        services.pool;
+        services.checksum_pool = services.pool;
     if (log_pool_is_free_) services.log_pool = &process_->loop;
     services.transport = &process_->transport;
     services.log = log_.get();

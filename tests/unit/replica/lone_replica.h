@@ -131,6 +131,8 @@ class LoneReplica final : public Host {
   std::vector<const void*> apply_askers;
   /// Exports take as long as the test wants.
   bool hold_exports = false;
+  /// How many each pool has got.
+  std::map<Pool, int> pool_tasks;
   /// This node acknowledges no heartbeat.
   std::optional<NodeId> unreachable;
   std::optional<NodeId> shutting_down;
@@ -159,6 +161,7 @@ class LoneReplica final : public Host {
   }
   void RunInPool(Pool pool, const void* asker, env::Task work, env::Task then) override {
     if (pool == Pool::kApplies) apply_askers.push_back(asker);
+    ++pool_tasks[pool];
     const bool held = hold_exports && pool == Pool::kWholeShards;
     (held ? exports_ : pool_).emplace_back(std::move(work), std::move(then));
   }

@@ -150,6 +150,17 @@ TEST(Verify, SumsTheStateAtItsIndexWhateverIsAppliedTogetherWithIt) {
   }
 }
 
+// The run: four sums took all places of the pool of reads. A get that needed the disk took seconds.
+TEST(Verify, TakesNoPlaceFromReads) {
+  VerifiedPrimary primary;
+  primary.AskPut("a", "1");
+  primary.world.Ask(VerifyRequest());
+  primary.world.pool_tasks.clear();
+  primary.Commit();
+  EXPECT_TRUE(primary.Sum().has_value());
+  EXPECT_EQ(primary.world.pool_tasks[Pool::kRequests], 0);
+}
+
 TEST(Verify, ADifferenceBeforeItsIndexShows) {
   std::vector<std::uint64_t> sums;
   for (const char* value : {"1", "2"}) {
