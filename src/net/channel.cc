@@ -205,6 +205,7 @@ void Channel::TakeReply(const wire::Frame& frame) {
   }
   remote_ = *std::move(remote);
   state_ = State::kUp;
+  first_way_ = Status::Ok();
   pause_ = kPauseMin;
   connection_->set_handshake_done();
   // The hello alone has been sent, so the backlog begins where the connection's bytes end now. It
@@ -254,9 +255,19 @@ void Channel::BreakOff(Status why) {
 }
 
 void Channel::OnClosed(const CloseReason& reason) {
-  const Status error = goodbye_.ok() ? reason.status : goodbye_;
+  Status error = goodbye_.ok() ? reason.status : goodbye_;
   const bool was_up = state_ == State::kUp;
-  if (!was_up && options_.may_be_plain && FailsAtHandshake(reason)) plainly_ = !plainly_;
+  if (!was_up && options_.may_be_plain && IsNextDialPlain(plainly_, reason) != plainly_) {
+    plainly_ = !plainly_;
+    // No call has left yet, and who asks only once would never come to the other way.
+    if (!closed_ && first_way_.ok()) {
+      first_way_ = std::move(error);
+      return Dial();
+    }
+    // That a node wants TLS is no news for who has just been refused with it.
+    if (!plainly_ && !first_way_.ok()) error = first_way_;
+  }
+  first_way_ = Status::Ok();
   const std::uint64_t taken = was_up ? connection_->taken_bytes() : 0;
   connection_ = nullptr;
   token_asked_at_ = kNever;

@@ -139,6 +139,8 @@ class Channel final : public Connection::Handler, public std::enable_shared_from
   Status last_error_;
   /// With Options::may_be_plain: the next dial does without TLS.
   bool plainly_ = false;
+  /// Not ok: so a dial has failed, with TLS or without, and the calls wait for the other way.
+  Status first_way_;
   std::string token_;
   MonotonicTime token_asked_at_ = kNever;
   /// What the other side said on leaving; more telling than that it left.

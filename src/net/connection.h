@@ -57,11 +57,16 @@ struct CloseReason {
   Status status;
 };
 
-/// Who dialed, and was answered by something else than a hello: the two do not speak alike.
-inline bool FailsAtHandshake(const CloseReason& reason) {
+/// For who has TLS, and may do without (Trust::unproved_peers): whether the dial after one that has
+/// failed is plain.
+inline bool IsNextDialPlain(bool was_plain, const CloseReason& reason) {
   using Kind = CloseReason::Kind;
-  return reason.kind == Kind::kUntrusted || reason.kind == Kind::kMalformed ||
-         reason.kind == Kind::kEnded || reason.kind == Kind::kBroken;
+  // Something else than a hello was answered: the two do not speak alike.
+  if (reason.kind == Kind::kUntrusted || reason.kind == Kind::kMalformed ||
+      reason.kind == Kind::kEnded || reason.kind == Kind::kBroken) {
+    return !was_plain;
+  }
+  return was_plain && reason.status.code() != Code::kUnauthenticated;
 }
 
 /// Belongs to one loop; begins there by Adopt(), Dial() or another's MoveTo(), and calls its

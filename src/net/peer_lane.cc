@@ -206,19 +206,21 @@ void PeerLane::OnDialEnded(PeerDial* dial, const CloseReason& reason) {
   // The peer closes the link that stalled once it has the new hello.
   if (!was_link || !suspect_) stalls_.Clear();
   const std::shared_ptr<PeerDial> ended = was_link ? link_ : dial->shared_from_this();
+  const bool is_unanswered =
+      reason.kind == CloseReason::Kind::kUnreachable || reason.kind == CloseReason::Kind::kTimedOut;
   if (was_link) {
     link_ = nullptr;
     suspect_ = false;
   } else if (dial == connecting_.get()) {
     connecting_ = nullptr;
-    // A SYN that is not answered in time is lost, or the way is long.
-    if (reason.kind == CloseReason::Kind::kUnreachable && patient_ == nullptr && asked_.empty() &&
+    // A SYN or a TLS handshake that is not answered in time is lost, or the way is long.
+    if (is_unanswered && patient_ == nullptr && asked_.empty() &&
         loop_->Now() - ended->began_at() >= kDialPauseMax) {
       Start({places_->At(patient_turn_++), node_, lane_, plainly_, /*is_patient=*/true}, &patient_);
     }
   } else if (dial == patient_.get()) {
     patient_ = nullptr;
-    if (reason.kind == CloseReason::Kind::kUnreachable) return;  // The quick ones say so, too.
+    if (is_unanswered) return;  // The quick ones say so, too.
   } else {
     std::erase(asked_, ended);
   }
@@ -232,10 +234,11 @@ void PeerLane::OnDialEnded(PeerDial* dial, const CloseReason& reason) {
                                      reason.kind == CloseReason::Kind::kBroken ||
                                      reason.status.code() == Code::kUnavailable);
   if (!in_order) Report(ended->address(), reason);
-  if (!was_link && trust().unproved_peers && FailsAtHandshake(reason)) plainly_ = !plainly_;
+  const bool was_plain = plainly_;
+  if (!was_link && trust().unproved_peers) plainly_ = IsNextDialPlain(plainly_, reason);
   const bool elsewhere = (!was_link || ended->rejected()) && places_->Failed(ended->address());
   rejected_ = rejected_ && !elsewhere;
-  if (ended->rejected() && !elsewhere) {
+  if (ended->rejected() && !elsewhere && plainly_ == was_plain) {
     rejected_ = true;
     DialAfter(kRejectedPause +
               Duration(random_.Below(static_cast<std::uint64_t>(kRejectedPause.count()))));

@@ -424,8 +424,9 @@ TEST_F(TrustTest, ARunningClusterGetsTlsWithoutAFailedCall) {
       std::this_thread::sleep_for(milliseconds(2));
     }
   };
-  const auto restart_all = [&](const std::vector<std::string>& more, const std::string& tls) {
-    for (std::uint32_t node = 1; node <= 3; ++node) {
+  const auto restart = [&](std::initializer_list<std::uint32_t> nodes,
+                           const std::vector<std::string>& more, const std::string& tls) {
+    for (const std::uint32_t node : nodes) {
       ASSERT_EQ(cluster_.Stop(node), 0);
       std::vector<std::string> flags = TlsOf(node);
       flags.insert(flags.end(), more.begin(), more.end());
@@ -441,7 +442,7 @@ TEST_F(TrustTest, ARunningClusterGetsTlsWithoutAFailedCall) {
   };
   {
     std::thread plain([&] { count(&watcher, "plain"); });
-    restart_all({"--plain_clients", "--unproved_peers"}, "");
+    restart({1, 2, 3}, {"--plain_clients", "--unproved_peers"}, "");
     stop = true;
     plain.join();
   }
@@ -449,7 +450,7 @@ TEST_F(TrustTest, ARunningClusterGetsTlsWithoutAFailedCall) {
   Client with_tls = Connect(operators);
   stop = false;
   std::thread encrypted([&] { count(&with_tls, "encrypted"); });
-  restart_all({}, operators);
+  restart({3, 2, 1}, {}, operators);  // Both others dial node 3 plainly by now.
   stop = true;
   encrypted.join();
   EXPECT_GT(done, 100);

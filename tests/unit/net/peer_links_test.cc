@@ -16,6 +16,8 @@
 
 #include "ringfort/limits.h"
 #include "tests/unit/net/loopback.h"
+#include "tests/unit/tls/scratch.h"
+#include "tls/session.h"
 
 namespace ringfort::net {
 namespace {
@@ -73,7 +75,7 @@ class TestNode {
   TestNode(std::uint32_t id, std::uint64_t boot, std::uint16_t port = 0,
            const std::string& cluster = "local", env::Lineage lineage = {},
            const std::vector<env::PeerIdentity>& seen = {}, std::map<NodeId, Address> via = {},
-           Duration heartbeat_interval = {})
+           Duration heartbeat_interval = {}, const Trust& trust = {})
       : identity_{cluster, {}, {NodeId(id), Incarnation{id, 1}, BootNumber(boot)}, id == 1} {
     identity_.lineage = std::move(lineage);
     if (!identity_.lineage.empty()) identity_.self.nonce = identity_.lineage.back().nonce;
@@ -82,6 +84,7 @@ class TestNode {
     PeerLinks::Hooks links{identity, &events, on_event};
     links.via = std::move(via);
     links.heartbeat_interval = heartbeat_interval;
+    links.trust = trust;
     links_ = std::make_unique<PeerLinks>(&control_, std::move(links), id);
     for (const env::PeerIdentity& peer : seen) links_->Remember(peer);
     ListenerHooks hooks;
@@ -89,6 +92,7 @@ class TestNode {
     hooks.requests = &answers_;
     hooks.peers = links_.get();
     hooks.on_event = on_event;
+    hooks.trust = trust;
     // Peers' connections land on both loops.
     auto listener =
         Listener::Open("127.0.0.1:" + std::to_string(port), {&other_, &control_}, hooks);
@@ -231,9 +235,10 @@ class FakePeer {
     pollfd door{acceptor_.native_handle(), POLLIN, 0};
     return ::poll(&door, 1, 0) == 1;
   }
+  void Take() { sockets.push_back(std::make_unique<RawSocket>(&acceptor_)); }
   /// Takes one connection and reads its hello.
   proto::Hello TakeHello() {
-    sockets.push_back(std::make_unique<RawSocket>(&acceptor_));
+    Take();
     wire::FrameType type{};
     std::uint64_t id = 0;
     proto::Hello hello;
@@ -584,6 +589,89 @@ TEST(PeerLinksTest, APeerThatAnswersEachHelloAfterMoreThanASecondIsLinked) {
       FakePeer::Answer(peer.sockets[answered].get(), 7);
     }
     return !one.events.linked.empty();
+  }));
+}
+
+class PeerLinksWithTls : public tls::WithAuthority {
+ protected:
+  std::shared_ptr<tls::Keyring> KeyringOf(std::uint32_t node) {
+    return *tls::Keyring::Open(Make(auth::Role::kNode, std::to_string(node)));
+  }
+  static std::unique_ptr<TestNode> Node(std::uint32_t id, const Trust& trust,
+                                        std::uint64_t boot = 1, std::uint16_t port = 0) {
+    return std::unique_ptr<TestNode>(new TestNode(id, boot, port, "shop", {}, {}, {}, {}, trust));
+  }
+  static Result<env::PeerIdentity> Identify(TestNode* asks, const TestNode& asked) {
+    Mailbox<Result<env::PeerIdentity>> answers;
+    asks->Identify("127.0.0.1:" + std::to_string(asked.port()),
+                   [&](const Result<env::PeerIdentity>& who) { answers.Put(who); });
+    return answers.Next().value();
+  }
+  /// The handshake of who has accepted. False: the other side has given it up.
+  static bool Shake(RawSocket* socket, const tls::Credentials& credentials) {
+    tls::Session session(credentials, tls::Session::Side::kAccepts);
+    for (std::string bytes; !(bytes = socket->ReadBytes()).empty();) {
+      session.Receive(bytes);
+      if (session.Shake() == tls::Session::Progress::kDone) return true;
+      session.TakeOutgoing(&bytes);
+      socket->Write(bytes);
+    }
+    return false;
+  }
+};
+
+// The run: a cluster gets TLS. Node 1 is first in the first round, and dials the others plainly.
+// Node 2 is first in the second round, and is cut off until node 1 restarts.
+TEST_F(PeerLinksWithTls, APeerThatWasDialedPlainlyIsDialedWithTlsOnceItAsksForThat) {
+  const auto one = Node(1, {.keyring = KeyringOf(1), .unproved_peers = true});
+  auto two = Node(2, {});
+  const std::uint16_t port = two->port();
+  one->Know(2, port);
+  ASSERT_TRUE(one->IsLinkedTo(2));
+  const Trust only_tls{.keyring = KeyringOf(2)};
+  RunOn(one->control(), [&] {  // No dial meets the end of the process: that would be a hint, too.
+    two.reset();
+    two = Node(2, only_tls, 2, port);
+  });
+  ASSERT_TRUE(Eventually([&] { return NextNews(one.get()) == "connected 2 boot 2"; }));
+  EXPECT_TRUE(one->IsLinkedTo(2));
+}
+
+// The run: a new node is to join while the cluster gets TLS. Each question had a new channel.
+TEST_F(PeerLinksWithTls, APlainNodeIsIdentifiedAtTheFirstQuestion) {
+  const auto one = Node(1, {.keyring = KeyringOf(1), .unproved_peers = true});
+  const auto two = Node(2, {});
+  const Result<env::PeerIdentity> who = Identify(one.get(), *two);
+  ASSERT_TRUE(who.ok()) << who.status().ToString();
+  EXPECT_EQ(who->node, NodeId(2));
+}
+
+TEST_F(PeerLinksWithTls, WhoIsRefusedBothWaysHearsWhatIsWrongWithTls) {
+  const std::string other = dir_ + "/other";
+  ASSERT_TRUE(tls::MakeAuthority(other, "shop", std::chrono::hours(1)).ok());
+  ASSERT_TRUE(tls::MakeCertificate(other, other + "/2", {.role = auth::Role::kNode, .name = "2"},
+                                   std::chrono::hours(1))
+                  .ok());
+  const auto one = Node(1, {.keyring = KeyringOf(1), .unproved_peers = true});
+  const auto two = Node(2, {.keyring = *tls::Keyring::Open(other + "/2")});
+  EXPECT_THAT(Identify(one.get(), *two).status().message(), testing::HasSubstr("certificate"));
+}
+
+// As through a tunnel that begins on this machine: each dial was given up after a second.
+TEST_F(PeerLinksWithTls, AHandshakeMayTakeMoreThanASecond) {
+  const auto one = Node(1, {.keyring = KeyringOf(1)});
+  const auto credentials = KeyringOf(2)->current();
+  FakePeer peer;
+  one->Know(2, peer.port());
+  std::vector<decltype(Clock())> answer_at;
+  std::size_t answered = 0;
+  EXPECT_TRUE(Eventually([&] {
+    while (peer.IsDialed()) {
+      peer.Take();
+      answer_at.push_back(Clock() + std::chrono::milliseconds(1300));
+    }
+    return answered < answer_at.size() && answer_at[answered] <= Clock() &&
+           Shake(peer.sockets[answered++].get(), *credentials);
   }));
 }
 
