@@ -115,7 +115,7 @@ constexpr std::array kNamed{
     Named{"requests_limited", "ringfort_requests_limited_total",
           "How often a client over its limit had to wait, or was refused."},
     Named{"requests_overloaded", "ringfort_requests_overloaded_total",
-          "Requests and answers that found no room, and were told Overloaded."},
+          "Requests and answers that found no room, or no turn before their deadline."},
     Named{"requests_unreadable", "ringfort_requests_unreadable_total",
           "Requests that could not be read."},
     Named{"requests_denied", "ringfort_requests_denied_total",

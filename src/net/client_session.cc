@@ -95,7 +95,10 @@ class ClientSession final : public Connection::Handler,
   bool Promote(MonotonicTime now);
   void TakeRequest(const wire::Frame& frame, MonotonicTime now);
   /// False: it is none.
-  bool TakePoint(const wire::Frame& frame);
+  bool TakePoint(const wire::Frame& frame, MonotonicTime now);
+  /// Takes what a request has waited here from its time [node.deadline]. False: nothing is left,
+  /// and it was refused. One that names no time is left as it is.
+  bool ChargeWait(std::uint64_t request_id, std::uint32_t* timeout_ms, MonotonicTime now);
   /// What was taken goes to the node.
   void HandOver();
   [[nodiscard]] Caller caller() { return {responder_, requester_, address_, who_}; }
@@ -278,7 +281,7 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
           limited.set_retry_after(std::chrono::ceil<std::chrono::milliseconds>(wait)));
     }
   }
-  if (!has_operators_place_ && TakePoint(frame)) return;
+  if (!has_operators_place_ && TakePoint(frame, now)) return;
   if (!wire::HasFewParts(frame.payload)) {
     Count(&shared_->counters.requests_unreadable);
     responder_->Refuse(
@@ -295,6 +298,9 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
                         "the request cannot be read; use a client of the cluster's release"});
     return;
   }
+  std::uint32_t timeout_ms = request.timeout_ms();
+  if (!ChargeWait(frame.request_id, &timeout_ms, now)) return;
+  request.set_timeout_ms(timeout_ms);
   if (has_operators_place_ && !IsForOperators(request) && !Promote(now)) {
     Count(&shared_->counters.closed_too_many);
     responder_->Refuse(frame.request_id, NoPlace());
@@ -318,9 +324,10 @@ void ClientSession::TakeRequest(const wire::Frame& frame, MonotonicTime now) {
   batch_.push_back({caller(), *ticket, std::move(request)});
 }
 
-bool ClientSession::TakePoint(const wire::Frame& frame) {
+bool ClientSession::TakePoint(const wire::Frame& frame, MonotonicTime now) {
   std::optional<wire::PointRequest> point = wire::DecodePointRequest(frame.payload);
   if (!point) return false;
+  if (!ChargeWait(frame.request_id, &point->timeout_ms, now)) return true;
   if (const std::optional<std::uint64_t> ticket =
           responder_->Enter(frame.request_id, BytesOf(frame), /*is_scan=*/false)) {
     points_.Add(*ticket, *point);
@@ -328,6 +335,21 @@ bool ClientSession::TakePoint(const wire::Frame& frame) {
     OnPassedOver(frame.request_id);
   }
   return true;
+}
+
+bool ClientSession::ChargeWait(std::uint64_t request_id, std::uint32_t* timeout_ms,
+                               MonotonicTime now) {
+  const auto waited_ms = (now - read_at_) / std::chrono::milliseconds(1);
+  if (waited_ms == 0 || *timeout_ms == 0) return true;
+  if (waited_ms < *timeout_ms) {
+    *timeout_ms -= static_cast<std::uint32_t>(waited_ms);
+    return true;
+  }
+  Count(&shared_->counters.requests_overloaded);
+  responder_->Refuse(request_id, {Code::kDeadlineExceeded,
+                                  "the request's deadline passed while it waited for its client's "
+                                  "turn (send less, or give it more time)"});
+  return false;
 }
 
 bool ClientSession::Promote(MonotonicTime now) {

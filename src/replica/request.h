@@ -41,7 +41,7 @@ struct Request {
   /// Of a read: what the shard's clock alone calls expired is still there. The shard's time was
   /// moved for it, or cannot be.
   bool by_log_time = false;
-  /// When it was read from its connection.
+  /// When the port handed it to the node: after its wait for the client's turn (decision 0037).
   MonotonicTime arrived = kNever;
   /// Of a read: what lets it be answered.
   ReadWay way = ReadWay::kLease;

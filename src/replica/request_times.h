@@ -13,7 +13,7 @@ namespace ringfort::replica {
 
 /// Of a write. What was not reached is kNever.
 struct WriteTimes {
-  /// The request was read from its connection; kNever: nobody has noted that.
+  /// The port handed the request to the node; kNever: nobody has noted that.
   MonotonicTime arrived = kNever;
   /// It is an entry of the log, which is on its way to the disk and to the followers.
   MonotonicTime proposed = kNever;

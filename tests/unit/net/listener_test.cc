@@ -14,6 +14,7 @@
 #include "tests/unit/base/heap_bytes.h"
 #include "tests/unit/net/loopback.h"
 #include "wire/id_codec.h"
+#include "wire/point_request.h"
 #include "wire/status_codec.h"
 
 namespace ringfort::net {
@@ -195,6 +196,41 @@ TEST_F(ListenerTest, OverItsLimitAClientWaitsALittleAndIsThenRefused) {
   EXPECT_EQ(wire::DecodeStatus(response.error()).code(), Code::kOverloaded);
   EXPECT_GT(wire::DecodeStatus(response.error()).retry_after().count(), 0);
   Ask(client.get(), 1000);  // The listener ends while they wait.
+}
+
+// [node.deadline], the run: a client is over its limit. Its requests wait until it has given them
+// up, and then get all their time anew.
+TEST_F(ListenerTest, TheWaitForAClientsTurnCountsAgainstTheDeadline) {
+  Open({.places = {}, .rate_limits = {.requests_per_second = 20}});
+  const auto client = Client();
+  proto::Request get;
+  get.mutable_get()->add_keys()->set_shard_key("key");
+  ASSERT_TRUE(wire::DecodePointRequest(get.SerializeAsString()));
+  std::string frames;
+  std::uint64_t id = 0;
+  const auto add = [&](proto::Request request, std::uint32_t timeout_ms) {
+    request.set_timeout_ms(timeout_ms);
+    ASSERT_TRUE(wire::AppendFrame(&frames, FrameType::kRequest, ++id, request));
+  };
+  // A second's worth passes at once, the next ones wait for 50 ms each.
+  constexpr std::uint64_t kAtOnce = 21;
+  while (id < kAtOnce) add(RequestOfShard(0), 0);
+  add(get, 10);
+  add(RequestOfShard(0), 10);
+  add(get, 60'000);
+  client->Write(frames);
+  for (const std::uint64_t late : {kAtOnce + 1, kAtOnce + 2}) {
+    const Status status = wire::DecodeStatus(AnswerTo(late, client.get()).error());
+    EXPECT_EQ(status.code(), Code::kDeadlineExceeded);
+    EXPECT_EQ(status.effect(), Effect::kNotApplied);
+  }
+  for (std::uint64_t i = 0; i < kAtOnce; ++i) {
+    EXPECT_EQ(requests_.held.Next().value().request.timeout_ms(), 0U);
+  }
+  const std::uint32_t left_ms = requests_.held.Next().value().request.timeout_ms();
+  EXPECT_LT(left_ms, 59'950U);
+  EXPECT_GT(left_ms, 30'000U);
+  EXPECT_EQ(listener_->counters().requests_overloaded, 2U);
 }
 
 TEST_F(ListenerTest, AnswersCountAgainstTheLimitOfBytes) {
