@@ -98,7 +98,8 @@ class LogStore {
   /// Has the log write the shard's entries once more at its end, with the next write, so that they
   /// hold no old segment back; returns how many bytes that takes. Changes nothing that Read or a
   /// recovery shows; does nothing for a shard whose entries are many, or change before that write,
-  /// or while others wait for it. Reads the disk: not on a loop. Its errors are those of Read.
+  /// or while others wait for it, or where the disk has no room for them. Reads the disk: not on a
+  /// loop. Its errors are those of Read.
   virtual Result<std::size_t> Relocate(ShardId shard) = 0;
 
   /// What the cluster has agreed on: from now on the log may be written in that level's formats,

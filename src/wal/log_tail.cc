@@ -29,6 +29,7 @@ void LogTail::Resume(std::shared_ptr<Segment> segment, std::uint64_t offset) {
 
 Status LogTail::MakeRoom(std::uint64_t body_bytes,
                          const std::function<std::uint64_t()>& state_bytes) {
+  lacks_file_ = false;
   std::uint64_t needed = kBatchHeaderBytes + body_bytes;
   if (segment_ != nullptr) {
     if (at_segment_start()) needed += state_bytes();
@@ -56,6 +57,7 @@ Result<File> LogTail::TakeFile(std::uint64_t state_bytes, std::uint64_t body_byt
 
 Status LogTail::BeginSegment(std::uint64_t state_bytes, std::uint64_t body_bytes) {
   Result<File> file = TakeFile(state_bytes, body_bytes);
+  lacks_file_ = file.status().code() == Code::kDiskFull;
   if (!file.ok()) return file.status();
   on_step_();
   const Result<std::uint64_t> size = file->size_bytes();
@@ -123,7 +125,7 @@ Status LogTail::ClearTornNote() {
 }
 
 Status LogTail::NoteRelaxed(std::uint64_t boot) {
-  return note_.Write({incarnation_, synced_through_, false, boot}, /*sync=*/true);
+  return note_.WriteTwice({incarnation_, synced_through_, false, boot});
 }
 
 }  // namespace ringfort::wal

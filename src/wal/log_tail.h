@@ -17,7 +17,8 @@
 
 namespace ringfort::wal {
 
-/// One thread. After an error nothing more may be written: what the disk holds is unknown.
+/// One thread. After an error nothing more may be written: what the disk holds is unknown. But see
+/// lacks_file().
 class LogTail {
  public:
   /// `on_step`: the disk has done one of the several things that a new segment needs.
@@ -38,6 +39,9 @@ class LogTail {
   /// there is room only in a new one, syncs the old one and begins another, which has room for
   /// `state_bytes()` more: see at_segment_start().
   Status MakeRoom(std::uint64_t body_bytes, const std::function<std::uint64_t()>& state_bytes);
+  /// The last MakeRoom has failed because the disk has no room for another segment. Nothing was
+  /// changed, and a smaller batch may still fit.
+  [[nodiscard]] bool lacks_file() const { return lacks_file_; }
   /// The next batch is the segment's first, so it must begin with the state of every shard.
   [[nodiscard]] bool at_segment_start() const { return position_ == kSegmentHeaderBytes; }
 
@@ -68,6 +72,7 @@ class LogTail {
   std::uint64_t position_ = 0;
   std::uint64_t next_batch_;
   std::uint64_t synced_through_;
+  bool lacks_file_ = false;
 };
 
 }  // namespace ringfort::wal

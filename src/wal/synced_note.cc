@@ -98,10 +98,15 @@ Status SyncedNote::Write(const Note& note, bool sync) {
   return sync ? file_.Sync() : Status::Ok();
 }
 
+Status SyncedNote::WriteTwice(const Note& note) {
+  const Status status = Write(note, /*sync=*/true);
+  return status.ok() ? Write(note, /*sync=*/true) : status;
+}
+
 Status SyncedNote::NoteFailure(Status failure) {
   if (note_.relaxed_in_boot == 0) return failure;
   const Note torn{note_.incarnation, note_.synced_through, /*torn=*/true};
-  if (Write(torn, /*sync=*/true).ok()) return failure;
+  if (WriteTwice(torn).ok()) return failure;
   return {failure.code(),
           failure.message() +
               "; with --durability=relaxed the node may have lost writes, and cannot note that "

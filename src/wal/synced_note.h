@@ -52,6 +52,8 @@ class SyncedNote {
   [[nodiscard]] const Note& note() const { return note_; }
   /// Writes the note; `sync` makes it last.
   Status Write(const Note& note, bool sync);
+  /// Into both slots, durably: for a note that must hold also where one of them is damaged.
+  Status WriteTwice(const Note& note);
   /// A write or sync of the log has failed, so the kernel may drop what it had. Of a relaxed log
   /// that was acknowledged: it counts as torn from now on [log.relaxed]. Returns `failure`; where
   /// the disk takes no note either, with what the operator must do instead.

@@ -360,7 +360,12 @@ Status Wal::Commit(const std::vector<Work>& works, Truncations truncations,
     sync = sync || work.sync;
     records = records || work.body_bytes > 0;
   }
-  if (records) return WriteRecords(works, truncations, again, sync);
+  if (records) {
+    Status status = WriteRecords(works, truncations, again, sync);
+    // Nobody waits for what is written again: it must not end the log [node.disk-reserve].
+    if (status.ok() || again.entries.empty() || !tail_.lacks_file()) return status;
+    return Commit(works, std::move(truncations), {});
+  }
   if (!sync) return Status::Ok();
   if (Status status = tail_.Sync(); !status.ok()) return status;
   RetireSegments();

@@ -235,6 +235,25 @@ TEST_F(WalTest, NothingIsWrittenForASegmentThatDoesNotFit) {
   EXPECT_TRUE(Append(last).ok());
 }
 
+// [node.disk-reserve], the run: a void copy holds the oldest segment of a log on a full disk. Its
+// entries are to be written again, which ends the node; and so it does after each start.
+TEST_F(WalTest, WhatFindsNoRoomIsNotWrittenAgain) {
+  Open();
+  for (std::uint64_t index = 1; index <= 30; ++index) ASSERT_TRUE(Append(index).ok());
+  disk_.free_bytes = 1000;
+  ASSERT_GT(wal_->Relocate(kShard).value(), SmallLog(dir_, &disk_).segment_bytes);
+  const Status status = Append(1, 10, ShardId(2));
+  ASSERT_TRUE(status.ok()) << status.ToString();
+  EXPECT_EQ(wal_->usage().relocated_bytes, 0U);
+  disk_.free_bytes = std::uint64_t{1} << 40;
+  ASSERT_TRUE(wal_->Relocate(kShard).ok());
+  ASSERT_TRUE(wal_->Sync().ok());
+  EXPECT_GT(wal_->usage().relocated_bytes, 0U);
+  Open();
+  EXPECT_EQ(wal_->TakeRecovery().shards.size(), 2U);
+  EXPECT_EQ(wal_->Read(kShard, LogIndex(1), LogIndex(30), SIZE_MAX).value().size(), 30U);
+}
+
 TEST_F(WalTest, ASpareWhoseNameCannotBeSyncedTakesNoRoom) {
   Open();
   ASSERT_TRUE(Append(1).ok());
@@ -508,6 +527,24 @@ TEST_F(WalTest, RelaxedAsksForARebootWhereItCannotNoteAFailure) {
   ++disk_.boot;
   Open(Durability::kRelaxed);
   EXPECT_TRUE(wal_->TakeRecovery().shards.at(0).hard_state.suspect);
+}
+
+// [log.relaxed], the run: the power fails and tears the slot that names the boot. By the other one
+// the log is whole, though it has lost what it acknowledged.
+TEST_F(WalTest, RelaxedKnowsThatItMayHaveForgottenThoughASlotOfItsNoteIsDamaged) {
+  Open();
+  ASSERT_TRUE(Append(1).ok());
+  Open(Durability::kRelaxed);
+  const Image synced = LoadImage(dir_);
+  for (const std::size_t slot : {0U, 4096U}) {
+    wal_.reset();
+    Image left = synced;
+    left.at("synced").at(slot + 20) ^= 1;
+    StoreImage(left, dir_);
+    ++disk_.boot;
+    Open(Durability::kRelaxed);
+    EXPECT_TRUE(wal_->TakeRecovery().shards.at(0).hard_state.suspect) << slot;
+  }
 }
 
 // There releases up to 0.11.1 read whether the log was torn.
