@@ -156,7 +156,7 @@ Result<ReplicaLoader::Loaded> ReplicaLoader::LoadAll(const proto::BootstrapRecor
     if (state.status().code() != Code::kCorruption) return state.status();
     // One log that lost something does not take the others down: its primary hears that there is
     // no such replica, and makes another.
-    ++loaded.quarantined;
+    loaded.quarantined[shard.shard] = shard.generation;
     loaded.buried[shard.shard] = TombstoneOf(shard);
     services_->log_line("shard " + std::to_string(shard.shard.value()) +
                         " is quarantined on this node: " + state.status().message());
@@ -164,7 +164,7 @@ Result<ReplicaLoader::Loaded> ReplicaLoader::LoadAll(const proto::BootstrapRecor
     const raft::Copy copy = CopyOf(shard, self_.node, self_.incarnation, epochs.Of(shard.shard));
     services_->log->TruncatePrefix(shard.shard, copy.last, copy.last_term, copy.members);
   }
-  if (loaded.quarantined > 0) {
+  if (!loaded.quarantined.empty()) {
     if (Status status = services_->log->Sync(); !status.ok()) return status;
   }
   return loaded;

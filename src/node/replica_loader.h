@@ -50,8 +50,8 @@ class ReplicaLoader {
     std::map<ShardId, VoidReplica> voids;
     /// Of shards without a replica here: the newest that was, and does not come back.
     std::map<ShardId, Tombstone> buried;
-    /// Logs that lost something.
-    std::uint64_t quarantined = 0;
+    /// Of logs that lost something: their data.
+    std::map<ShardId, storage::Generation> quarantined;
   };
   /// All that the directory has. The first time of all it makes the replicas that the cluster's
   /// record gives this directory: only one that the record names gets voters [identity.unlisted].

@@ -132,7 +132,7 @@ void Replicas::Load(const proto::BootstrapRecord& record, std::function<void(con
         auto loaded = loader_.LoadAll(record, identity, epochs_, &recovery_, random);
         const Status status = loaded.status();
         if (status.ok()) {
-          quarantined_ = loaded->quarantined;
+          quarantined_ = loaded->quarantined.size();
           loaded_ = *std::move(loaded);
         }
         OnControl([status, then] { then(status); });
@@ -154,6 +154,7 @@ void Replicas::Run() {
   recovery_ = {};
   ReplicaLoader::Loaded loaded = std::exchange(loaded_, {});
   buried_ = std::move(loaded.buried);
+  quarantined_data_ = std::move(loaded.quarantined);
   for (auto& [shard, left] : loaded.voids) {
     voids_.Add(shard, std::move(left));
     SayVoid(shard);
@@ -235,10 +236,15 @@ void Replicas::MakeReplica(const std::shared_ptr<replica::Replica>& older,
   auto made = std::make_shared<std::optional<Result<std::shared_ptr<replica::Replica>>>>();
   services_->pool->Post([this, older, seed, made, random = random_.Fork()] {
     made->emplace(MakeSeeded(seed, random));
-    OnControl([this, older, shard = seed.shard, made] {
+    OnControl([this, older, shard = seed.shard, epoch = seed.base.members.epoch, made] {
       if (!(*made)->ok()) return services_->on_fatal((*made)->status());
       if (stopped_) return;
       if (older != nullptr) unused_.DropLater({shard, older->generation()}, older->data());
+      // Those of another epoch may hold what the new beginning lacks.
+      const auto kept = quarantined_data_.extract(shard);
+      if (kept && buried_.at(shard).epoch == epoch) {
+        unused_.DropLater({shard, kept.mapped()}, {});
+      }
       ShardLoop& loop = loops_.Of(shard);
       loop.loop()->Post([this, &loop, replica = (*made)->value()] {
         const ShardId shard = replica->shard();

@@ -159,6 +159,8 @@ class Replicas {
   /// The newest replica of a shard that was destroyed here.
   std::map<ShardId, Tombstone> buried_;
   std::atomic<std::uint64_t> quarantined_{0};
+  /// Kept until another replica has taken their place.
+  std::map<ShardId, storage::Generation> quarantined_data_;
   std::atomic<std::uint64_t> snapshot_bytes_sent_{0};
   /// When a node was last told of a shard's epoch.
   std::map<std::pair<NodeId, ShardId>, MonotonicTime> told_epoch_at_;

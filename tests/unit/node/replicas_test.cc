@@ -485,8 +485,12 @@ TEST_F(Replicas, OneWhoseLogLostSomethingIsQuarantinedAndReplaced) {
   EXPECT_THAT(OwnStatus().replicas(), SizeIs(kShards - 1));
   Fill(Own());
   EXPECT_EQ(Hosted(), 0U);
+  process_->loop.Pass(3s);
+  EXPECT_THAT(Generations(), ElementsAre(1)) << "it may be the last good copy";
   Fill(kNew);
   EXPECT_EQ(Hosted(), kNew);
+  process_->loop.Pass(3s);
+  EXPECT_THAT(Generations(), ElementsAre(Ne(1))) << "or they take room until the next start";
   EXPECT_TRUE(fatal_.ok()) << fatal_.ToString();
 }
 
