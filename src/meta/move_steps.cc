@@ -21,7 +21,9 @@ void MoveSteps::Occupy(ShardId shard, const ring::Move& move, const LastShardRep
   const std::optional<Nodes> part = PartWithinReach(shard, move, news);
   if (part && part->size() == voters.size()) return;
   Nodes filled = Without(part.value_or(move.to), voters);
-  const auto is_hindered = [&](NodeId node) { return !Hindrance(shard, news, node).empty(); };
+  const auto is_hindered = [&](NodeId node) {
+    return !Hindrance(shard, news, node).empty() || WaitsForRoom(news, node);
+  };
   if (std::ranges::any_of(filled, is_hindered)) {
     // It may wait for long, so only what is still being sent counts [member.moves-go-on].
     std::erase_if(filled, [&](NodeId node) {
@@ -140,9 +142,19 @@ std::string MoveSteps::Hindrance(ShardId shard, const LastShardReport& news, Nod
       learner != nullptr
           ? learner->caught_up || there.room != storage::DiskRoom::kExhausted
           : there.room == storage::DiskRoom::kEnough && there.disk_free_bytes >= needed;
-  if (has_room) return "";
-  return "the disk of " + Name(node) + " has " + Mebibytes(there.disk_free_bytes) +
-         " free, the move needs " + Mebibytes(needed) +
+  return has_room ? "" : NoRoom(news, node);
+}
+
+// A snapshot that has filled the disk is given up, and its files go. The next one finds no room.
+bool MoveSteps::WaitsForRoom(const LastShardReport& news, NodeId node) const {
+  const FollowerReport* learner = news.Find(node);
+  return learner != nullptr && !learner->caught_up && learner->sent_bytes == 0 &&
+         reports_.Of(node)->room != storage::DiskRoom::kEnough;
+}
+
+std::string MoveSteps::NoRoom(const LastShardReport& news, NodeId node) const {
+  return "the disk of " + Name(node) + " has " + Mebibytes(reports_.Of(node)->disk_free_bytes) +
+         " free, the move needs " + Mebibytes(news.data_bytes + options_.reserve_bytes) +
          " (free space there, or raise the others' weights)";
 }
 
@@ -160,7 +172,9 @@ bool MoveSteps::HaveCaughtUp(ShardId shard, const LastShardReport& news, const N
     const FollowerReport* follower = news.Find(node);
     if (follower != nullptr && follower->caught_up) continue;
     progress->stage = "copying";
-    IsHindered(shard, news, node, progress);
+    if (!IsHindered(shard, news, node, progress) && WaitsForRoom(news, node)) {
+      progress->stuck = NoRoom(news, node);
+    }
     return false;
   }
   return true;

@@ -46,7 +46,10 @@ class MoveSteps {
   /// Why the node, which is no voter, gets no copy of the shard now; empty: it may.
   [[nodiscard]] std::string Hindrance(ShardId shard, const LastShardReport& news,
                                       NodeId node) const;
-  /// If so, `progress` says why.
+  /// Of a node that is alive: it is a learner, its disk is full, and nothing is sent to it.
+  [[nodiscard]] bool WaitsForRoom(const LastShardReport& news, NodeId node) const;
+  [[nodiscard]] std::string NoRoom(const LastShardReport& news, NodeId node) const;
+  /// Whether there is a Hindrance. If so, `progress` says it.
   bool IsHindered(ShardId shard, const LastShardReport& news, NodeId node,
                   Progress* progress) const;
   bool HaveCaughtUp(ShardId shard, const LastShardReport& news, const Nodes& fresh,

@@ -1,6 +1,7 @@
 #include "meta/reconciler.h"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -218,6 +219,10 @@ class Round {
   [[nodiscard]] bool IsEmpty(NodeId node, const LastNodeReport* news) const {
     const bool alive = reports_.IsAlive(node, now_);
     if (!alive && reports_.SinceHeard(node, since_, now_) <= kDeadAfter) return false;
+    // As long as it is drained, this is enough: each round would else look at nearly all shards.
+    for (const ShardId shard : std::views::keys(state().map.moves)) {
+      if (Contains(state().map.PlaceOf(shard), node)) return false;
+    }
     for (std::uint32_t i = 0; i <= state().map.shards(); ++i) {
       const ShardId shard(i);
       if (Contains(state().map.PlaceOf(shard), node)) return false;

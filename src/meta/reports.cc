@@ -48,12 +48,9 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   const bool same = known != nullptr && known->identity == from;
   if (report.base() != 0 && (!same || report.base() != known->sequence)) return false;
   LastNodeReport& node = nodes_[from.node];
-  if (report.base() == 0 && known != nullptr) {
-    std::erase_if(shards_, [&](const auto& one) {
-      if (one.second.primary != from.node) return false;
-      changed_.insert(one.first);
-      return true;
-    });
+  std::set<ShardId>& said_to_lead = said_to_lead_[from.node];
+  if (report.base() == 0) {
+    for (const ShardId shard : std::exchange(said_to_lead, {})) ForgetIfLedBy(from.node, shard);
   }
   if (!same) {
     node.since = now;
@@ -101,10 +98,8 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   node.protection = auth::ProtectionOf(report.protection());
   node.knows = FeatureLevel(report.knows_level());
   for (const std::uint32_t shard : report.no_longer_led()) {
-    const auto found = shards_.find(ShardId(shard));
-    if (found == shards_.end() || found->second.primary != from.node) continue;
-    changed_.insert(found->first);
-    shards_.erase(found);
+    said_to_lead.erase(ShardId(shard));
+    ForgetIfLedBy(from.node, ShardId(shard));
   }
   for (const proto::LedReport& led : report.led()) {
     std::optional<LastShardReport> news = Decode(from.node, led);
@@ -116,10 +111,18 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
       continue;
     }
     before = *std::move(news);
+    said_to_lead.insert(ShardId(led.shard()));
     ++shard_reports_;
     changed_.insert(ShardId(led.shard()));
   }
   return true;
+}
+
+void Reports::ForgetIfLedBy(NodeId node, ShardId shard) {
+  const auto found = shards_.find(shard);
+  if (found == shards_.end() || found->second.primary != node) return;
+  changed_.insert(shard);
+  shards_.erase(found);
 }
 
 void Reports::NoteAddress(const env::PeerIdentity& from, const std::string& address) {

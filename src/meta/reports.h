@@ -134,10 +134,14 @@ class Reports {
                                                   MonotonicTime now) const;
 
  private:
+  void ForgetIfLedBy(NodeId node, ShardId shard);
+
   ShardId last_;
   std::map<NodeId, LastNodeReport> nodes_;
   std::map<NodeId, MonotonicTime> taken_in_;
   std::map<ShardId, LastShardReport> shards_;
+  /// So that a whole report need not look at all shards. Another node may lead some by now.
+  std::map<NodeId, std::set<ShardId>> said_to_lead_;
   std::map<ShardId, std::uint64_t> epochs_;
   std::set<ShardId> changed_;
   std::uint64_t shard_reports_ = 0;

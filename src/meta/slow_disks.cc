@@ -19,19 +19,18 @@ std::span<const Duration> SyncTimes(const LastNodeReport& node, std::size_t ago,
       .subspan(ago - std::min(ago, margin));
 }
 
-/// Whether more than half of the nodes that synced then were much quicker than `took`.
-bool WereMostQuicker(const std::vector<const LastNodeReport*>& nodes, Duration took,
-                     std::size_t ago) {
-  std::size_t synced = 0;
-  std::size_t quicker = 0;
+/// No sync of more than half of the nodes that synced then took longer. 0: none synced.
+Duration LongestOfMost(const std::vector<const LastNodeReport*>& nodes, std::size_t ago) {
+  std::vector<Duration> longest;
   for (const LastNodeReport* node : nodes) {
     // The nodes' seconds do not begin together.
-    const Duration longest = std::ranges::max(SyncTimes(*node, ago, /*margin=*/1));
-    if (longest == Duration(0)) continue;
-    ++synced;
-    if (kSlowTimes * longest <= took) ++quicker;
+    const Duration own = std::ranges::max(SyncTimes(*node, ago, /*margin=*/1));
+    if (own != Duration(0)) longest.push_back(own);
   }
-  return 2 * quicker > synced;
+  if (longest.empty()) return Duration(0);
+  const auto middle = longest.begin() + std::ssize(longest) / 2;
+  std::ranges::nth_element(longest, middle);
+  return *middle;
 }
 
 }  // namespace
@@ -45,12 +44,11 @@ SlowDisks FindSlowDisks(const ring::ClusterMap& map, const Reports& reports, Dur
     if (node.state == ring::NodeState::kRemoved) continue;
     if (reports.IsAlive(node.id, now)) alive.push_back(reports.Of(node.id));
   }
-  for (const LastNodeReport* node : alive) {
-    for (std::size_t ago = 0; ago + kSlowSeconds <= kSyncSeconds; ++ago) {
+  for (std::size_t ago = 0; ago + kSlowSeconds <= kSyncSeconds; ++ago) {
+    const Duration limit = std::max(least, kSlowTimes * LongestOfMost(alive, ago));
+    for (const LastNodeReport* node : alive) {
       const Duration took = std::ranges::min(SyncTimes(*node, ago, /*margin=*/0));
-      if (took < least || !WereMostQuicker(alive, took, ago)) continue;
-      slow.emplace(node->identity.node, took);
-      break;
+      if (took >= limit) slow.emplace(node->identity.node, took);  // The latest counts.
     }
   }
   return slow;

@@ -1,6 +1,7 @@
 // The reconciler's steps on clusters that obey.
 #include "meta/reconciler.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -498,25 +499,30 @@ TEST_F(ReconcilerTest, ShardsWithoutAMajorityHoldUpNoDrain) {
 }
 
 // [member.moves-go-on]
-TEST_F(ReconcilerTest, AMoveToAnExhaustedDiskHoldsUpNoOtherRepair) {
-  PretendCluster cluster(6, 64, 3, 1);
-  cluster.options.moves_per_node = 1;
-  const NodeId filled(6);
-  cluster.nodes[filled].is_filled_slowly = true;
-  const std::uint32_t before = cluster.ReplicasOn(filled);
-  cluster.Kill(NodeId(4));
-  for (int steps = 0; cluster.ReplicasOn(filled) == before; ++steps) {
-    ASSERT_LT(steps, 1000) << "it gets no learner";
-    cluster.Step();
+TEST_F(ReconcilerTest, AMoveToAFullDiskHoldsUpNoOtherRepair) {
+  for (const storage::DiskRoom room : {storage::DiskRoom::kFull, storage::DiskRoom::kExhausted}) {
+    PretendCluster cluster(6, 64, 3, 1);
+    cluster.options.moves_per_node = 1;
+    const NodeId filled(6);
+    cluster.nodes[filled].is_filled_slowly = true;
+    const std::uint32_t before = cluster.ReplicasOn(filled);
+    cluster.Kill(NodeId(4));
+    for (int steps = 0; cluster.ReplicasOn(filled) == before; ++steps) {
+      ASSERT_LT(steps, 1000) << "it gets no learner";
+      cluster.Step();
+    }
+    cluster.nodes[filled].room = room;
+    Run(&cluster, std::chrono::seconds(120));
+    for (const auto& [shard, move] : cluster.state.map.moves) {
+      EXPECT_TRUE(Contains(Without(move.to, cluster.state.map.PlaceOf(shard)), filled))
+          << shard << ": " << cluster.last.moves[shard].stage << ", "
+          << cluster.last.moves[shard].stuck;
+      if (cluster.last.moves[shard].stage == "copying") {
+        EXPECT_THAT(cluster.last.moves[shard].stuck, testing::HasSubstr("the disk of node 6"));
+      }
+    }
+    ExpectNothingWrong(cluster);
   }
-  cluster.nodes[filled].room = storage::DiskRoom::kExhausted;
-  Run(&cluster, std::chrono::seconds(120));
-  for (const auto& [shard, move] : cluster.state.map.moves) {
-    EXPECT_TRUE(Contains(Without(move.to, cluster.state.map.PlaceOf(shard)), filled))
-        << shard << ": " << cluster.last.moves[shard].stage << ", "
-        << cluster.last.moves[shard].stuck;
-  }
-  ExpectNothingWrong(cluster);
 }
 
 // [member.replace-lost]. The moves of all such shards counted as begun: they were neither paused

@@ -64,6 +64,7 @@ class RoundSpeed : public testing::Test {
       report.set_sequence(1);
       report.set_ready(true);
       report.set_replicas(1);
+      report.mutable_log_sync_us()->Resize(kSyncSeconds, 25'000);  // All disks are equally slow.
       report.set_disk_free_bytes(std::uint64_t{1} << 40);
       EXPECT_TRUE(reports_.Take({node, IncarnationOf(node), BootNumber(1)}, report, now_, 0));
     }
@@ -100,6 +101,39 @@ TEST_F(RoundSpeed, AThousandNodesAndAllShards) {
               state_.map.moves.size(), drain);
   EXPECT_LT(quiet * 4, look);
   EXPECT_LT(drain * 4, look);
+}
+
+// Moves go by their shards' numbers. So the first shard that still has the node comes ever later.
+TEST_F(RoundSpeed, TheEndOfARemoval) {
+  state_.map.nodes.back().state = ring::NodeState::kDraining;
+  state_.map.nodes.back().removing = true;
+  Replan(&state_, [](ShardId /*shard*/) { return MoveStage::kNone; });
+  ring::ClusterMap& map = state_.map;
+  for (auto move = map.moves.begin(); map.moves.size() > 2; move = map.moves.erase(move)) {
+    map.placement.at(move->first.value()) = move->second.to;
+  }
+  ReportAll();
+  MisplacedShards misplaced;
+  const double look = MillisecondsOf([&] { misplaced.LookAtAll(map, reports_); });
+  // Not timed: malloc first sorts what the reports have freed.
+  EXPECT_FALSE(Round(misplaced).moves.empty());
+  const double round = MillisecondsOf([&] { Round(misplaced); });
+  std::printf("look at all %.2f ms, round %.2f ms\n", look, round);
+  EXPECT_LT(round * 4, look);
+}
+
+// After one late round all nodes send whole reports. If those take long, the next round is late.
+TEST_F(RoundSpeed, WholeReportsOfKnownNodes) {
+  const auto seconds_of_all = [this] {
+    const double start = CpuSeconds();
+    ReportAll();
+    return CpuSeconds() - start;
+  };
+  reports_ = Reports(state_.map.meta_shard());
+  const double first = seconds_of_all();
+  const double again = seconds_of_all();
+  std::printf("first reports %.2f s, the same again %.2f s\n", first, again);
+  EXPECT_LT(again, 4 * first);
 }
 
 }  // namespace
