@@ -12,8 +12,10 @@
 //
 // Handlers run on their associated executor, never inside the call; those without one run on the
 // client's thread and must not block it (where a call is refused at once, on a thread of Asio's
-// own). A handler that waits keeps its executor's context running. The context of a strand must
-// outlive the client, whose thread holds a copy of the strand until a moment after the handler.
+// own). A handler that waits keeps its executor's context running. The client's thread uses that
+// executor until a moment after the handler. So the context of a strand must outlive the client,
+// and so must one that is ended by stop().
+//
 // The client outlives the call; arguments are copied. A handler with a cancellation slot cancels
 // the call: it ends by kCancelled, and its effect says whether a write may have happened.
 #pragma once

@@ -177,7 +177,8 @@ RINGFORT_API ringfort_call* ringfort_touch(ringfort_client* client, ringfort_key
 /* The batch stays the caller's. Counters of the answer: what its increments led to. */
 RINGFORT_API ringfort_call* ringfort_write(ringfort_client* client, const ringfort_batch* batch,
                                            const ringfort_options* options);
-/* Of these three the answer is ok, and has a part for each key or entry, in their order. */
+/* Of these three the answer is ok, and has a part for each key or entry, in their order. But wrong
+ * options, and a child of fork, get an error without parts: look at its code first. */
 RINGFORT_API ringfort_call* ringfort_get_many(ringfort_client* client, const ringfort_key* keys,
                                               size_t count, const ringfort_options* options);
 RINGFORT_API ringfort_call* ringfort_put_many(ringfort_client* client,

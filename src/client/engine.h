@@ -86,7 +86,7 @@ class Engine : private Sessions::Host {
   [[nodiscard]] const Routing& routing() const { return routing_; }
 
   /// Ends every call by kCancelled, and so whatever is started later.
-  void Shutdown();
+  virtual void Shutdown();
 
  private:
   /// The calls that wait for their turn at one node. One whose turn at the window finds the

@@ -60,6 +60,8 @@ Status Frontend::SetTrace(const TraceParent& trace, Call* call) {
 }
 
 Status Frontend::Reserve(std::size_t bytes) {
+  // Else calls that are only refused would look like calls under way, to Drain.
+  if (Status refusal = intake_.refusal(); !refusal.ok()) return refusal;
   const std::size_t before = pending_bytes_.fetch_add(bytes, std::memory_order_relaxed);
   if (before + bytes <= options_.pending_bytes_max) return {};
   Release(bytes);

@@ -124,7 +124,8 @@ class Frontend {
     call->is_write = !at_least_once && !options_.at_least_once;
     call->is_change = !call->is_write;
   }
-  /// Takes so many bytes of what may be pending; kOverloaded when that would be too much.
+  /// Takes so many bytes of what may be pending; kOverloaded when that would be too much,
+  /// kCancelled once no more calls are taken.
   Status Reserve(std::size_t bytes);
   void Release(std::size_t bytes) { pending_bytes_.fetch_sub(bytes, std::memory_order_relaxed); }
   /// Reserves `bytes`, released before `done`, and hands the call over. An error is given to

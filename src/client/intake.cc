@@ -24,6 +24,13 @@ void Intake::Add(std::span<std::unique_ptr<Call>> calls) {
 void Intake::RefuseFromNowOn(Status why) {
   const std::lock_guard lock(mutex_);
   refusal_ = std::move(why);
+  refuses_ = true;
+}
+
+Status Intake::refusal() {
+  if (!refuses_) return {};
+  const std::lock_guard lock(mutex_);
+  return refusal_;
 }
 
 void Intake::Flush() {

@@ -1,6 +1,7 @@
 // The way of calls from the threads of a service to the client's loop (decision 0077).
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -35,6 +36,8 @@ class Intake {
   void Add(std::span<std::unique_ptr<Call>> calls);
   /// Later calls end with that status, which is not ok. Thread-safe.
   void RefuseFromNowOn(Status why);
+  /// Ok, or what Add would end calls with. Thread-safe, and cheap while it is ok.
+  [[nodiscard]] Status refusal();
   /// Starts all that wait. On the loop, but not inside `start`.
   void Flush();
 
@@ -49,6 +52,7 @@ class Intake {
   env::Loop& loop_;
   const Start start_;
 
+  std::atomic<bool> refuses_{false};
   std::mutex mutex_;
   // Under mutex_.
   std::vector<std::unique_ptr<Call>> added_;

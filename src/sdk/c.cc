@@ -71,7 +71,7 @@ class Future {
       callback = callback_;
       ended_.Notify();
     }
-    if (callback != nullptr) Call(callback, context_);
+    if (callback != nullptr) Call(callback, answer_, context_);
   }
 
   const ringfort_answer* Wait() {
@@ -87,6 +87,7 @@ class Future {
   }
 
   void Then(Callback callback, void* context) {
+    if (in_child()) return Call(callback, InChild(), context);
     {
       const std::lock_guard lock(mutex_);
       if (!ended_.is_notified()) {
@@ -95,7 +96,7 @@ class Future {
         return;
       }
     }
-    Call(callback, context);
+    Call(callback, answer_, context);
   }
 
  private:
@@ -117,10 +118,10 @@ class Future {
     return answer;
   }
 
-  void Call(Callback callback, void* context) {
+  static void Call(Callback callback, const ringfort_answer& answer, void* context) {
     ringfort::net::WakeBatch::Flush();  // It may need a lock that a waiting thread holds.
     ++callbacks_here;
-    callback(&answer_, context);
+    callback(&answer, context);
     --callbacks_here;
   }
 

@@ -40,7 +40,11 @@ DisturbedEngine::DisturbedEngine(World* world, ClientLoop* loop, client::Dialer*
 
 DisturbedEngine::~DisturbedEngine() {
   world_->Leave(&busy_);
-  for (Answer& one : delayed_) {
+}
+
+void DisturbedEngine::Shutdown() {
+  Engine::Shutdown();
+  for (Answer& one : std::exchange(delayed_, {})) {
     loop_->Cancel(one.timer);
     one.done(std::move(one.answer));
   }

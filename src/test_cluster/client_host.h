@@ -43,6 +43,7 @@ class DisturbedEngine final : public client::Engine {
   DisturbedEngine(World* world, ClientLoop* loop, client::Dialer* dialer, std::uint64_t seed);
   ~DisturbedEngine() override;
   void Start(std::unique_ptr<client::Call> call) override;
+  void Shutdown() override;
 
  private:
   struct Answer {

@@ -5,6 +5,8 @@
 #include <ringfort/c.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 static void Expect(int holds, int line, const char* what) {
   if (holds) return;
@@ -196,6 +198,25 @@ static void Callbacks(ringfort_client* client) {
   END(ringfort_get(client, ringfort_text_key("c", "x"), nullptr), RINGFORT_OK);
 }
 
+static void NoteCode(const ringfort_answer* answer, void* code) {
+  *(int*)code = ringfort_answer_code(answer);
+}
+
+/* The thread that would bring the answer stays in the parent. */
+static void ACallbackInAChildOfFork(ringfort_client* client) {
+  ringfort_call* call = ringfort_get(client, ringfort_text_key("c", "x"), nullptr);
+  const pid_t child = fork();
+  if (child == 0) {
+    int code = RINGFORT_OK;
+    alarm(20);
+    ringfort_call_then(call, NoteCode, &code);
+    _exit(code == RINGFORT_INVALID_ARGUMENT ? 0 : 1);
+  }
+  int end = 1;
+  EXPECT(waitpid(child, &end, 0) == child && end == 0);
+  END(call, RINGFORT_OK);
+}
+
 static void PassLock(const ringfort_answer* answer, void* lock) {
   (void)answer;
   pthread_mutex_lock(lock);
@@ -265,6 +286,7 @@ int main(int argc, char** argv) {
   Ranges(client);
   Many(client);
   Callbacks(client);
+  ACallbackInAChildOfFork(client);
   ACallbackNeedsTheWaitersLock(client);
   ringfort_call* last = ringfort_get(client, ringfort_text_key("c", "x"), nullptr);
   ringfort_close(client);

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import copy
+import gc
 import os
 import pickle
 import sys
@@ -205,6 +206,16 @@ class ClientTest(unittest.TestCase):
             os._exit(1)
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0)
         self.assertEqual(self.store.get("forked").value, b"1")
+
+    def test_a_connect_that_is_interrupted_leaves_no_thread(self):
+        threads = set(os.listdir("/proc/self/task"))
+        with unittest.mock.patch("ringfort._error", side_effect=KeyboardInterrupt), self.assertRaises(KeyboardInterrupt):
+            ringfort.connect(os.environ["RINGFORT_SEEDS"])
+        gc.collect()
+        deadline = time.monotonic() + 10  # A thread that was joined may still be listed.
+        while set(os.listdir("/proc/self/task")) - threads:
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.01)
 
     def test_no_cluster(self):
         with self.assertRaises(ConnectionError):

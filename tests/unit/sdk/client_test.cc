@@ -222,6 +222,20 @@ TEST_F(ClientTest, DrainingWaitsForWhatIsUnderWayAndTakesNoMore) {
   EXPECT_TRUE(returned);
 }
 
+// Who hears kOverloaded tries again, and keeps the client from being drained.
+TEST_F(ClientTest, ADrainedClientSaysSoAlsoWhileItIsFull) {
+  Result<Client> client =
+      Client::Connect({.seeds = {node_.address()}, .pending_bytes_max = 1 << 20});
+  ASSERT_TRUE(client.ok()) << client.status().ToString();
+  const std::string value(600'000, 'v');
+  ASSERT_TRUE(client->Put("k", "v").ok());
+  node_.Hold();
+  client->AsyncPut("k", value, {.timeout = 1min}, [](const auto&) {});
+  node_.AwaitHeldWrite();
+  EXPECT_EQ(client->Drain(10ms).code(), Code::kDeadlineExceeded);
+  EXPECT_EQ(client->Put("k", value).status().code(), Code::kCancelled);
+}
+
 // The client's thread stays in the parent: a call would wait for it for ever.
 TEST_F(ClientTest, AChildOfForkIsToldToConnectAnew) {
   ASSERT_TRUE(client_->Put("k", "v").ok());

@@ -94,6 +94,20 @@ TEST_F(TestClusterTest, ADelayIsOneOfTheClustersTime) {
   EXPECT_EQ(late.status().effect(), Effect::kUnknown);
 }
 
+// Its callback ran when a part of the client was gone.
+TEST_F(TestClusterTest, AnAnswerThatIsDelayedComesBeforeItsClientEnds) {
+  int answers = 0;
+  {
+    Client client = *cluster_.Connect();
+    cluster_.DelayNext(1h);
+    client.AsyncPut("a", "1", {.timeout = 1h}, [&](const auto&) {
+      static_cast<void>(client.Figures());
+      ++answers;
+    });
+  }
+  EXPECT_EQ(answers, 1);
+}
+
 TEST_F(TestClusterTest, WithoutAMajorityCallsFailWithoutWaiting) {
   ASSERT_TRUE(client_.Put("a", "1").ok());
   cluster_.Kill(1);

@@ -131,10 +131,11 @@ def connect(seeds: Union[str, Sequence[str]], *, timeout: float = 5.0, tls: Opti
     call that does not bring its own. `tls`: of a cluster with TLS, the directory with ca.crt, tls.crt and tls.key, as
     `ringfortctl certs client` makes it. `token`: says who asks in place of a certificate."""
     names = seeds if isinstance(seeds, str) else ",".join(seeds)
-    client = ctypes.c_void_p()
+    handle = ctypes.c_void_p()
+    client = Client(handle)  # First: it closes what was connected, also where a signal's handler raises.
     _end(_c.library.ringfort_connect(names.encode(), _options(timeout=timeout, tls=tls, token=token),
-                                     ctypes.byref(client)), lambda answer: None)
-    return Client(client)
+                                     ctypes.byref(handle)), lambda answer: None)
+    return client
 
 
 class Batch:
