@@ -11,7 +11,7 @@ import tempfile
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-BIN = pathlib.Path(os.environ.get("RINGFORT_BIN_DIR", ROOT / "build/release/bin"))
+BIN = pathlib.Path(os.environ.get("RINGFORT_BIN_DIR", ROOT / "build/release/bin")).resolve()
 WARM_S = 2  # Until a load has connected, written its keys and found its way.
 WINDOW_S = 3
 
@@ -66,7 +66,7 @@ def Preloading(name):
     """What a process needs in its environment to begin with that library of BIN. As Machine::RunWith in tools/chaos/machine_faults.cc."""
     if not (BIN / name).exists():
         raise FileNotFoundError(f"there is no {BIN / name} (scripts/build makes it)")
-    added = {"LD_LIBRARY_PATH": str(BIN.resolve()), "LD_PRELOAD": name, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+    added = {"LD_LIBRARY_PATH": str(BIN), "LD_PRELOAD": name, "ASAN_OPTIONS": "verify_asan_link_order=0"}
     return {variable: ":".join(filter(None, (item, os.environ.get(variable)))) for variable, item in added.items()}
 
 
@@ -115,6 +115,17 @@ class Cluster:
 
     def Pids(self):
         return [int(path.read_text()) for path in sorted((self.home / "cluster").glob("node-*.pid"))]
+
+    def Rest(self):
+        """Waits until the nodes take less than a tenth of a processor, for 10 s at most. Returns the processor seconds until then."""
+        pids = self.Pids()
+        first = last = ProcessorSeconds(pids)
+        for _ in range(200):
+            time.sleep(0.05)
+            if (now := ProcessorSeconds(pids)) - last < 0.005:
+                break
+            last = now
+        return last - first
 
     def Log(self, node):
         return (self.home / f"cluster/node-{node}.log").read_text()

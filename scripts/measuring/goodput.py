@@ -48,14 +48,14 @@ def ClusterFor(case):
         os.sched_setaffinity(0, cpus)
 
 
-def PerSecond(case, seconds, *words):
+def Run(case, seconds, *words):
     data = case.kind, f"--value_bytes={case.value_bytes}", f"--keys={case.keys}"
     with ClusterFor(case) as cluster:
         if case.kind != "put":
             cluster.Load(*data)
         with cluster.Under((*data, "--phase=run", f"--clients={case.clients}", f"--warmup={WARM_S}s", *words)) as ran:
             time.sleep(seconds)
-    return ran["ops_per_second"]
+    return ran
 
 
 def Goodput(seconds, only):
@@ -66,7 +66,10 @@ def Goodput(seconds, only):
         if only not in (0, number):
             continue
         outstanding = min(1024, 20_000_000 // case.value_bytes)
-        capacity = max(1, round(PerSecond(case, seconds, f"--outstanding={outstanding}")))
+        capacity = max(1, round(Run(case, seconds, f"--outstanding={outstanding}")["ops_per_second"]))
         burst = 10 if capacity > 1000 else 1  # Or the load would do little but wake up.
-        served = PerSecond(case, seconds, f"--rate={2 * capacity}", f"--burst={burst}", f"--timeout={case.timeout_ms}ms")
-        print(f"{number}. {case}: {served:,.0f} a second, {served / capacity:.2f} of the {capacity:,} at {outstanding:,} outstanding", flush=True)
+        ran = Run(case, seconds, f"--rate={2 * capacity}", f"--burst={burst}", f"--timeout={case.timeout_ms}ms")
+        served = ran["ops_per_second"]
+        offered = 2 - ran["not_begun"] / (ran["warmup_seconds"] + ran["seconds"]) / capacity  # The load may not keep its rate.
+        print(f"{number}. {case}: {served:,.0f} a second, {served / capacity:.2f} of the {capacity:,} at {outstanding:,} outstanding;"
+              f" {offered:.1f} x were offered", flush=True)

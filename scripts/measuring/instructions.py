@@ -18,7 +18,7 @@ class CountedCluster(Cluster):
 
     def __init__(self, programs):
         super().__init__(shards=1, programs=programs)
-        self.programs = programs
+        self.pipes = f"--vgdb-prefix={self.home}/vgdb"  # Valgrind is killed, and cannot remove them.
         self.stack = contextlib.ExitStack()
         self.processes = []
 
@@ -28,7 +28,7 @@ class CountedCluster(Cluster):
 
     def Start(self):
         for node in (1, 2, 3):
-            words = ["valgrind", "--tool=callgrind", "--fair-sched=yes", self.programs / "ringfortd", f"--config={self.config}",
+            words = ["valgrind", "--tool=callgrind", "--fair-sched=yes", self.pipes, self.programs / "ringfortd", f"--config={self.config}",
                      f"--node={node}", f"--data_dir=node-{node}", "--io_threads=1", "--log_segment_mb=16", "--heartbeat_ms=500",
                      "--lease_ms=2000", "--election_timeout_ms=6000", *self.flags]
             self.processes.append(self.stack.enter_context(Running(words, cwd=self.home)))
@@ -43,7 +43,7 @@ class CountedCluster(Cluster):
     def TakeCount(self):
         """Since it was taken last."""
         for process in self.processes:
-            Output(["vgdb", f"--pid={process.pid}", "dump"])
+            Output(["vgdb", self.pipes, f"--pid={process.pid}", "dump"])
         count = 0
         for dump in self.home.glob("callgrind.out.*.*"):
             count += int(re.search(r"^totals: (\d+)", dump.read_text(), re.MULTILINE)[1])

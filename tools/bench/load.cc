@@ -1,5 +1,7 @@
 #include "tools/bench/load.h"
 
+#include <sys/prctl.h>
+
 #include <algorithm>
 #include <condition_variable>
 #include <memory>
@@ -100,8 +102,10 @@ class Lane {
   }
 
   void Pace() {
-    // Its wait for a processor counts as the store's latency.
+    // Its wait for a processor counts as the store's latency. So would the 50 us by which the
+    // kernel may wake it late.
     StartThread("pacer", TimeSlice::kClient);
+    ::prctl(PR_SET_TIMERSLACK, 1UL);
     const Clock::time_point start = Clock::now();
     for (std::uint64_t i = 0;; ++i) {
       // The lanes take turns, each with one burst.

@@ -267,6 +267,12 @@ class ScriptTest(unittest.TestCase):
                 measure.send_signal(signal.SIGHUP)
             self.assertEqual(os.listdir(folder), [])
 
+    def test_a_flag_that_a_measurement_would_not_use_is_refused(self):
+        for words, why in ("grow --shards=1024", "usage: scripts/measure grow ["), ("idle --seconds=1,2", "not a number"):
+            ended = subprocess.run([ROOT / "scripts/measure", *words.split()], capture_output=True, text=True)
+            self.assertEqual(ended.returncode, 2)
+            self.assertIn(why, ended.stderr)
+
     def assertScriptFails(self, why, words, **env):
         with self.assertRaises(subprocess.CalledProcessError) as failed:
             Output([ROOT / "scripts/bench", *words.split()], env=dict(os.environ, **env))
