@@ -670,8 +670,8 @@ TEST_F(PeerLinksWithTls, AHandshakeMayTakeMoreThanASecond) {
       peer.Take();
       answer_at.push_back(Clock() + std::chrono::milliseconds(1300));
     }
-    return answered < answer_at.size() && answer_at[answered] <= Clock() &&
-           Shake(peer.sockets[answered++].get(), *credentials);
+    if (answered == answer_at.size() || Clock() < answer_at[answered]) return false;
+    return Shake(peer.sockets[answered++].get(), *credentials);
   }));
 }
 
