@@ -239,10 +239,13 @@ class FakePeer {
   /// Takes one connection and reads its hello.
   proto::Hello TakeHello() {
     Take();
+    return ReadHello(sockets.back().get());
+  }
+  static proto::Hello ReadHello(RawSocket* socket) {
     wire::FrameType type{};
     std::uint64_t id = 0;
     proto::Hello hello;
-    EXPECT_TRUE(sockets.back()->ReadFrame(&type, &id, &hello));
+    EXPECT_TRUE(socket->ReadFrame(&type, &id, &hello));
     EXPECT_EQ(hello.expected_node(), 2U);
     return hello;
   }
@@ -573,20 +576,36 @@ TEST(PeerLinksTest, AConnectionThatGetsNoHelloIsKeptWithOneMoreASecond) {
   EXPECT_EQ(first->ReadGoodbye(), Code::kOk) << "closed once another carries the lane";
 }
 
+/// Takes connections at once, and comes to each 1.3 s later.
+class SlowPeer {
+ public:
+  explicit SlowPeer(FakePeer* peer) : peer_(peer) {}
+  /// Null: none is due yet.
+  RawSocket* NextDue() {
+    while (peer_->IsDialed()) {
+      peer_->Take();
+      due_at_.push_back(Clock() + std::chrono::milliseconds(1300));
+    }
+    if (served_ == due_at_.size() || Clock() < due_at_[served_]) return nullptr;
+    return peer_->sockets[served_++].get();
+  }
+
+ private:
+  FakePeer* const peer_;
+  std::vector<decltype(Clock())> due_at_;
+  std::size_t served_ = 0;
+};
+
 // As behind a long queue of connections. Each answer came just after a newer hello had left.
 TEST(PeerLinksTest, APeerThatAnswersEachHelloAfterMoreThanASecondIsLinked) {
   TestNode one(1, 1);
   FakePeer peer;
   one.Know(2, peer.port());
-  std::vector<decltype(Clock())> answer_at;
-  std::size_t answered = 0;
+  SlowPeer slow(&peer);
   EXPECT_TRUE(Eventually([&] {
-    while (peer.IsDialed()) {
-      peer.TakeHello();
-      answer_at.push_back(Clock() + std::chrono::milliseconds(1300));
-    }
-    for (; answered < answer_at.size() && answer_at[answered] <= Clock(); ++answered) {
-      FakePeer::Answer(peer.sockets[answered].get(), 7);
+    if (RawSocket* socket = slow.NextDue()) {
+      FakePeer::ReadHello(socket);
+      FakePeer::Answer(socket, 7);
     }
     return !one.events.linked.empty();
   }));
@@ -663,15 +682,10 @@ TEST_F(PeerLinksWithTls, AHandshakeMayTakeMoreThanASecond) {
   const auto credentials = KeyringOf(2)->current();
   FakePeer peer;
   one->Know(2, peer.port());
-  std::vector<decltype(Clock())> answer_at;
-  std::size_t answered = 0;
+  SlowPeer slow(&peer);
   EXPECT_TRUE(Eventually([&] {
-    while (peer.IsDialed()) {
-      peer.Take();
-      answer_at.push_back(Clock() + std::chrono::milliseconds(1300));
-    }
-    if (answered == answer_at.size() || Clock() < answer_at[answered]) return false;
-    return Shake(peer.sockets[answered++].get(), *credentials);
+    RawSocket* const socket = slow.NextDue();
+    return socket != nullptr && Shake(socket, *credentials);
   }));
 }
 
