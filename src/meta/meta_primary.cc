@@ -224,6 +224,7 @@ void MetaPrimary::EvenOutLoad() {
   if (sum < options_.load_least_ns) return;
   State next = *state_;
   std::string changed = EvenOutPrimaries(&next, load);
+  if (next == *state_) return;
   CountVersion(*state_, &next);
   Make(std::string(kByItself), std::move(next), {std::move(changed)}, [](const Status&) {});
 }
@@ -299,6 +300,7 @@ void MetaPrimary::OnLoaded(Result<std::optional<State>> state) {
   loading_ = false;
   if (!state.ok()) {
     state_.reset();  // One from before may be older than the fence.
+    for (Task& task : std::exchange(tasks_, {})) task.answer(NotReady());
     if (state.status().code() == Code::kUnsupported) services_.on_unknown(state.status());
     if (state.status().code() == Code::kCorruption) services_.log_line(state.status().message());
     return;
@@ -342,8 +344,27 @@ Status MetaPrimary::CheckWritable() const {
 void MetaPrimary::Make(const std::string& who, State next, std::vector<std::string> events,
                        const std::function<void(Status)>& done) {
   std::erase(events, "");
-  if (next == *state_) return done(Status::Ok());
+  if (next == *state_) return Confirm(done);
   Write(state_.get(), std::move(next), who, events, done);
+}
+
+// [member.confirmed]. A read and not a write: it needs no room on the disks.
+void MetaPrimary::Confirm(std::function<void(Status)> done) {
+  writing_ = true;
+  proto::Request request;
+  proto::Scan* scan = request.mutable_scan();
+  scan->set_shard_key(std::string(kShardKey));
+  scan->set_begin(std::string(kClusterKey));
+  scan->set_entries_max(1);
+  Submit(std::move(request),
+         [this, done = std::move(done)](const proto::Response& response, bool current) {
+           if (!current) return done(NotReady());
+           writing_ = false;
+           if (state_ == nullptr) return done(NotReady());  // It was read again, and that failed.
+           // Only who still leads is answered. So nobody else has written in this term.
+           done(response.has_error() ? wire::DecodeStatus(response.error()) : Status::Ok());
+           TakeNext();
+         });
 }
 
 void MetaPrimary::Write(const State* before, State next, const std::string& who,

@@ -144,6 +144,8 @@ class MetaPrimary {
   [[nodiscard]] proto::MetaEvent EventOf(std::string_view who, const std::string& what) const;
   void Make(const std::string& who, State next, std::vector<std::string> events,
             const std::function<void(Status)>& done);
+  /// Ok if the state in memory is still the newest. Nothing is written until `done` is called.
+  void Confirm(std::function<void(Status)> done);
   void Write(const State* before, State next, const std::string& who,
              const std::vector<std::string>& events, std::function<void(Status)> done);
   [[nodiscard]] Status CheckWritable() const;

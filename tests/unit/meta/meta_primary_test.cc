@@ -315,7 +315,31 @@ TEST_F(MetaPrimaryTest, AnAnswerOfAnEarlierTermChangesNothing) {
   EXPECT_EQ(maps_.back(), Stored()->map);
 }
 
-// Of what no node has reported so far nobody knows who could lead it.
+// [member.confirmed]. The run: another node leads by now and has set the weight to 3. The operator
+// sets it back, and reaches the old primary, in whose map it is still 1.
+TEST_F(MetaPrimaryTest, ADeposedPrimaryDoesNotSayThatNothingNeedsToChange) {
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  takes_ = false;
+  Weigh(1, 1);
+  AnswerAll();
+  ASSERT_EQ(replies_.size(), 1U);
+  EXPECT_EQ(replies_[0].code(), Code::kNotPrimary);
+}
+
+TEST_F(MetaPrimaryTest, AChangeOfNothingWritesNothingAndKeepsItsPlaceInLine) {
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  const auto before = entries_;
+  Weigh(1, 1);
+  Weigh(1, 3);
+  EXPECT_EQ(entries_, before);
+  AnswerAll();
+  ASSERT_EQ(replies_.size(), 2U);
+  EXPECT_TRUE(replies_[0].ok() && replies_[1].ok());
+  EXPECT_EQ(Stored()->map.FindNode(NodeId(1))->weight, 3U);
+}
+
 // With the disks of a majority full, a new primary could open no session, and so never answered.
 TEST_F(MetaPrimaryTest, OnFullDisksTheMapIsStillReadAndWrittenOnceThereIsRoom) {
   meta_->OnLeads(Term(5));
@@ -420,6 +444,25 @@ TEST_F(MetaPrimaryTest, NothingIsWrittenBetweenThePagesOfAMapThatIsReadAgain) {
   EXPECT_EQ(maps_.back(), Stored()->map);
 }
 
+TEST_F(MetaPrimaryTest, NothingIsConfirmedOnceTheMapCouldNotBeReadAgain) {
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  is_full_ = true;
+  LeadAgain(7);
+  loop_.Pass(1s);
+  AnswerAll();
+  is_full_ = false;
+  loop_.Pass(1s);
+  Answer(Take(0));  // The session. The first page is asked for.
+  Weigh(1, 1);
+  Weigh(1, 3);
+  Take(0).reply(Error({Code::kDeadlineExceeded, "late"}));
+  AnswerAll();
+  ASSERT_EQ(replies_.size(), 2U);
+  for (const Status& reply : replies_) EXPECT_EQ(reply.code(), Code::kUnavailable);
+}
+
+// Of what no node has reported so far nobody knows who could lead it.
 TEST_F(MetaPrimaryTest, TransfersSpeakOfTheMetaGroupByItsName) {
   meta_->OnLeads(Term(5));
   AnswerAll();
