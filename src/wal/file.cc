@@ -57,6 +57,10 @@ int Disk::Fsync(int fd) {
   return ::fsync(fd);
 }
 
+int Disk::Renameat(int fd, const char* from, const char* to) {
+  return ::renameat(fd, from, fd, to);
+}
+
 std::uint64_t Disk::BootId() {
   std::string id;
   std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
@@ -220,7 +224,7 @@ Result<std::vector<std::string>> Directory::List() const {
 }
 
 Status Directory::Rename(const std::string& from, const std::string& to) {
-  if (::renameat(fd_, from.c_str(), fd_, to.c_str()) == 0) return Status::Ok();
+  if (disk_.Renameat(fd_, from.c_str(), to.c_str()) == 0) return Status::Ok();
   return IoError("rename", PathOf(from), errno);
 }
 

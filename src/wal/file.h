@@ -32,6 +32,8 @@ class Disk {
   virtual int Fdatasync(int fd);
   /// Of a directory.
   virtual int Fsync(int fd);
+  /// Within that directory.
+  virtual int Renameat(int fd, const char* from, const char* to);
   /// What an ordinary user may still take on the file system of that directory.
   virtual std::uint64_t FreeBytes(int fd);
   /// Names this boot of the machine: as long as it lasts, the kernel has what was written and not

@@ -177,11 +177,12 @@ void SegmentPool::RetireOne(std::unique_lock<std::mutex>& lock) {
   const bool has_room = directory_->free_bytes() >= kSparesMax * segment_bytes_;
   // What somebody else has removed is done with.
   const bool is_there = directory_->MayHave(retired.name);
-  const bool keep = is_there && retired.bytes == segment_bytes_ &&
-                    spares < (has_room ? kSparesMax : kSparesWhenFullMax);
-  Status status;
-  if (is_there)
-    status = keep ? directory_->Rename(retired.name, name) : directory_->Remove(retired.name);
+  bool keep = is_there && retired.bytes == segment_bytes_ &&
+              spares < (has_room ? kSparesMax : kSparesWhenFullMax);
+  Status status = keep ? directory_->Rename(retired.name, name) : Status::Ok();
+  // A new name may need a block. To remove the file makes room.
+  if (status.code() == Code::kDiskFull) keep = false;
+  if (is_there && !keep) status = directory_->Remove(retired.name);
   const bool waits_for_room = status.code() == Code::kDiskFull;
   // One at a time: a log never shows a gap because a later file's removal lasted and an earlier's
   // not.

@@ -95,6 +95,13 @@ int FaultyDisk::Fdatasync(int /*fd*/) {
   return 0;
 }
 
+int FaultyDisk::Renameat(int fd, const char* from, const char* to) {
+  const int error = rename_error;
+  if (error == 0) return Disk::Renameat(fd, from, to);
+  errno = error;
+  return -1;
+}
+
 int FaultyDisk::Fsync(int fd) {
   std::this_thread::sleep_for(sync_time.load());
   const std::lock_guard lock(mutex_);

@@ -57,6 +57,7 @@ class FaultyDisk : public UnsyncedDisk {
   ssize_t Pwritev(int fd, std::span<const iovec> parts, off_t offset) override;
   int Fdatasync(int fd) override;
   int Fsync(int fd) override;
+  int Renameat(int fd, const char* from, const char* to) override;
   std::uint64_t FreeBytes(int /*fd*/) override { return free_bytes; }
   std::uint64_t BootId() override { return boot; }
 
@@ -67,6 +68,8 @@ class FaultyDisk : public UnsyncedDisk {
   /// errno of every write or sync from now on; 0 is none.
   std::atomic<int> write_error{0};
   std::atomic<int> sync_error{0};
+  /// The same of every rename.
+  std::atomic<int> rename_error{0};
   /// Only writes of at least so many bytes fail.
   std::atomic<std::size_t> failing_write_bytes_min{0};
   std::atomic<int> syncs{0};

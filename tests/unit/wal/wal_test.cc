@@ -420,6 +420,17 @@ TEST_F(WalRetirement, OneThatFailsEndsTheLog) {
   EXPECT_THAT(status.message(), HasSubstr("cannot remove " + dir_));
 }
 
+// The run: the disk has no block for a spare's name, so no segment is given up, so it stays full.
+TEST_F(WalRetirement, RemovesTheFileWhereItsNewNameFindsNoRoom) {
+  Open();
+  while (!std::filesystem::exists(dir_ + "/" + SegmentName(3))) ASSERT_TRUE(Append(++last_).ok());
+  disk_.rename_error = ENOSPC;
+  wal_->TruncatePrefix(kShard, LogIndex(last_), Term(1), {});
+  ASSERT_TRUE(wal_->Sync().ok());
+  wal_.reset();
+  EXPECT_FALSE(std::filesystem::exists(dir_ + "/" + SegmentName(1)));
+}
+
 TEST_F(WalRetirement, GoesOnWhereSomebodyHasRemovedTheFile) {
   Open();
   std::filesystem::remove(dir_ + "/" + SegmentName(1));
