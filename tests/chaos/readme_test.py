@@ -39,6 +39,24 @@ class ReadmeTest(unittest.TestCase):
             done = subprocess.run([PROGRAMS / "ringfort-chaos", *words], capture_output=True, text=True, timeout=300, check=False)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def testACrashIsNotMeasuredAsAPoliteStop(self):
+        with tempfile.TemporaryDirectory(prefix="ringfort-test-") as scratch:
+            programs = pathlib.Path(scratch, "programs")
+            programs.mkdir()
+            for program in PROGRAMS.iterdir():
+                if program.name != "ringfortd":
+                    (programs / program.name).symlink_to(program)
+            (programs / "ringfortd").write_text(f"""#!/bin/sh
+                setpriv --pdeathsig KILL {shlex.quote(str(PROGRAMS / "ringfortd"))} "$@" &
+                trap 'exit 3' TERM
+                wait""")
+            (programs / "ringfortd").chmod(0o755)
+            words = ["failover", f"--programs={programs}", "--kinds=term", "--times=1"]
+            done = subprocess.run([PROGRAMS / "ringfort-chaos", *words], capture_output=True, text=True, timeout=300, check=False,
+                                  env=dict(os.environ, TMPDIR=scratch))
+            self.assertIn("ended with 3", done.stderr)
+            self.assertEqual(done.returncode, 1)
+
 
 if __name__ == "__main__":
     unittest.main()

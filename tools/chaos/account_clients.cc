@@ -140,9 +140,9 @@ class Accounts final : public Workload {
   void Step() override {
     ++operations_;
     const std::uint64_t dice = random_.Below(10);
-    const Status done = dice < 4   ? bank_.Move()
+    const Status done = dice < 4   ? Count("batch", bank_.Move())
                         : dice < 6 ? bank_.Check()
-                        : dice < 9 ? counter_.Add()
+                        : dice < 9 ? Count("increment", counter_.Add())
                                    : counter_.Check();
     if (!done.ok() && done.effect() == Effect::kUnknown) ++unknown_;
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <sstream>
 #include <thread>
 
 #include "tools/chaos/clock.h"
@@ -37,6 +38,11 @@ Status AwaitEqualCopies(const std::filesystem::path& programs, const Nodes& node
     Process verify(command, output);
     if (verify.Wait(std::chrono::duration_cast<std::chrono::milliseconds>(kEqualMax)) == 0) {
       return Status::Ok();
+    }
+    // No repair mends that. Yet the next look may find nothing: the key is written again, or ends.
+    std::istringstream lines(verify.Output());
+    for (std::string line; std::getline(lines, line);) {
+      if (line.contains("holds other data")) return {Code::kCorruption, line};
     }
     if (Clock::now() > end) {
       return {Code::kCorruption,
@@ -92,6 +98,9 @@ std::string WhyTooLittle(const RunRecord& record) {
         (std::ranges::count(record.faults, fault.name, &FaultRecord::name) >= kTriesWithoutEffect &&
          std::ranges::none_of(record.faults, worked));
     if (never) return "no " + fault.name + " had any effect (" + fault.detail + ")";
+  }
+  for (const auto& [kind, count] : record.acknowledged) {
+    if (count == 0) return "no " + kind + " was acknowledged (look at the logs of the nodes)";
   }
   const double length = static_cast<double>(record.end_ns - record.begin_ns) / 1e9;
   if (static_cast<double>(record.answered) >= kCallsASecondMin * length) return "";

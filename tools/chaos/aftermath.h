@@ -15,7 +15,7 @@
 namespace ringfort::chaos {
 
 /// Waits until `ringfortctl verify` finds all copies of each shard equal: what it finds damaged is
-/// repaired. Not ok: they are not after some minutes; its last answer.
+/// repaired. Not ok: it has once seen two that differ, or they are not equal after some minutes.
 Status AwaitEqualCopies(const std::filesystem::path& programs, const Nodes& nodes,
                         const std::filesystem::path& dir);
 

@@ -99,7 +99,7 @@ class Registers final : public Workload {
     const Result<Version> done =
         op == RegisterOp::kPut ? client_.Put(key, call.value) : client_.Delete(key);
     call.end_ns = NowNs();
-    call.outcome = OutcomeOf(done.status());
+    call.outcome = OutcomeOf(Count(op == RegisterOp::kPut ? "put" : "delete", done.status()));
     calls_.push_back(std::move(call));
   }
 
@@ -117,7 +117,7 @@ class Registers final : public Workload {
     } else {
       options.if_version = version;
     }
-    const Status done = client_.Put(key, call.value, options).status();
+    const Status done = Count("conditional put", client_.Put(key, call.value, options).status());
     call.end_ns = NowNs();
     call.outcome = done.code() == Code::kConditionFailed ? Outcome::kDone : OutcomeOf(done);
     if (call.outcome == Outcome::kDone) call.found = done.code() != Code::kConditionFailed;
@@ -165,7 +165,7 @@ class Lists final : public Workload {
     }
     const std::string element = std::to_string(*call.appended);
     const std::string text = before->value.empty() ? element : before->value + " " + element;
-    call.outcome = OutcomeOf(client_.Put(key, text, options).status());
+    call.outcome = OutcomeOf(Count("conditional put", client_.Put(key, text, options).status()));
     call.end_ns = NowNs();
     // The read counts in any case: it stands for itself.
     if (call.outcome != Outcome::kDone) call.read.reset();

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -30,6 +31,20 @@ class Workload {
   /// Calls whose records are in no history.
   [[nodiscard]] virtual std::uint64_t other_operations() const { return 0; }
   [[nodiscard]] virtual std::uint64_t other_unknown() const { return 0; }
+  /// As RunRecord::acknowledged.
+  [[nodiscard]] const std::map<std::string, std::uint64_t>& acknowledged() const {
+    return acknowledged_;
+  }
+
+ protected:
+  /// A write of that kind has ended with `status`, which is returned.
+  Status Count(const std::string& kind, Status status) {
+    acknowledged_[kind] += status.ok() ? 1 : 0;
+    return status;
+  }
+
+ private:
+  std::map<std::string, std::uint64_t> acknowledged_;
 };
 
 struct ClientPlace {

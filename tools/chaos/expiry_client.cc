@@ -55,7 +55,8 @@ class Endings final : public Workload {
     const auto ttl = milliseconds(200 + random_.Below(6000));
     Kept kept{.key = prefix_ + std::to_string(++keys_), .earliest_ns = 0, .latest_ns = 0};
     const std::int64_t begin_ns = NowNs();
-    const Status put = client_.Put(kept.key, "value", {.ttl = ttl}).status();
+    const Status put =
+        Count("put with a time to live", client_.Put(kept.key, "value", {.ttl = ttl}).status());
     if (!put.ok()) {
       if (put.effect() == Effect::kUnknown) ++unknown_;
       return;

@@ -8,6 +8,7 @@
 #include <thread>
 #include <utility>
 
+#include "tools/bench/histogram.h"
 #include "tools/bench/write_probe.h"
 #include "tools/chaos/clock.h"
 #include "tools/chaos/faults.h"
@@ -61,23 +62,31 @@ Status TransferOne(Client& client, const survey::Survey& survey, std::uint32_t n
   return {Code::kUnavailable, NodeName(node) + " leads no shard"};
 }
 
+Status Crashed(const OwnNodes& nodes, std::uint32_t node, int code) {
+  return {Code::kInternal,
+          NodeName(node) + " ended with " + std::to_string(code) + ": " + nodes.LastLine(node)};
+}
+
 Status Begin(const std::string& kind, OwnNodes& nodes, std::uint32_t node) {
   if (kind == "kill") nodes.Kill(node);
   if (kind == "freeze") nodes.Freeze(node);
   if (kind == "cut") nodes.network().Set(WaysOf(nodes, node, true), {.cut = true});
   if (kind == "cut-one-way") nodes.network().Set(WaysOf(nodes, node, false), {.cut = true});
   if (kind == "stalled-disk") nodes.machine(node).StallSyncs("log/");
-  if (kind == "term" && !nodes.Stop(node, seconds(45))) {
-    return {Code::kInternal, NodeName(node) + " had not ended 45 s after SIGTERM"};
-  }
-  return Status::Ok();
+  if (kind != "term") return Status::Ok();
+  const std::optional<int> code = nodes.Stop(node, seconds(45));
+  if (!code) return {Code::kInternal, NodeName(node) + " had not ended 45 s after SIGTERM"};
+  return *code == 0 ? Status::Ok() : Crashed(nodes, node, *code);
 }
 
-void End(OwnNodes& nodes, std::uint32_t node) {
+/// Not ok: the node has ended by itself. Then the gap was that of a crash.
+Status End(OwnNodes& nodes, std::uint32_t node) {
   nodes.Thaw(node);
   nodes.network().Heal();
   nodes.machine(node).MendDisk();
+  if (const std::optional<int> code = nodes.EndedByItself(node)) return Crashed(nodes, node, *code);
   nodes.Start(node);
+  return Status::Ok();
 }
 
 /// The writes of the probe while an event lasts.
@@ -102,7 +111,7 @@ class Writes {
   void Finish(FailoverCost* cost) {
     const std::lock_guard lock(mutex_);
     std::sort(took_ms_.begin(), took_ms_.end());
-    if (!took_ms_.empty()) cost->write_p99_ms = took_ms_[took_ms_.size() * 99 / 100];
+    if (!took_ms_.empty()) cost->write_p99_ms = bench::Percentile(took_ms_, 0.99);
     cost->failed = failed_;
     took_ms_.clear();
     failed_ = 0;
@@ -195,7 +204,7 @@ class Measurement {
     }
     const auto gap = probe_->Recovered(Clock::now(), kGapMax);
     writes_.Count(false);
-    End(*nodes_, busiest);
+    if (Status ended = End(*nodes_, busiest); !ended.ok()) return ended;
     if (!gap.ok()) return gap.status();
     return std::chrono::duration<double, std::milli>(*gap).count();
   }

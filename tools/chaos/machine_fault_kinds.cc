@@ -130,12 +130,14 @@ std::vector<Fault> MachineFaultKinds() {
   return {
       {"slow-disk", "syncs of a node take up to 200 ms longer", disk, 1, SlowDisk},
       {"stalled-disk", "syncs of a node do not end for up to 8 s", disk, 1, StalledDisk},
-      {"full-disk", "a node's disk has no room", disk, 1, FullDisk},
+      // Three nodes: without room on a majority, a shard's time stands still, and entries end late.
+      {"full-disk", "a node's disk has no room", disk, 3, FullDisk},
       {"failed-sync", "a sync of a node's log fails", disk, 1, FailedSync},
       {"lost-writes", "nodes are killed, and what they had not synced is lost", disk, 1,
        LostWrites},
       {"power-loss", "nodes lose power, and what their disks had not synced", power, 1, PowerLoss},
-      {"clock-jump", "a wall clock jumps by seconds, an hour or a year", clock, 1, JumpingClock},
+      // Three nodes: fewer cannot outvote the wrong clock.
+      {"clock-jump", "a wall clock jumps by seconds, an hour or a year", clock, 3, JumpingClock},
       {"clock-drift", "a monotonic clock goes 0.9 % faster or slower", clock, 1, DriftingClock},
   };
 }

@@ -7,14 +7,31 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <csignal>
 #include <fstream>
 #include <sstream>
 #include <utility>
 
 #include "base/check.h"
+#include "tools/chaos/clock.h"
 
 namespace ringfort::chaos {
+
+bool AwaitEnd(pid_t pid, std::chrono::milliseconds limit) {
+  const int fd = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
+  if (fd < 0 && (errno == ESRCH || errno == EINVAL)) return true;  // Its parent has reaped it.
+  RF_CHECK(fd >= 0);
+  const auto end = Clock::now() + limit;
+  pollfd ended{fd, POLLIN, 0};
+  // A signal to this process does not end the wait.
+  while (::poll(&ended, 1, static_cast<int>(limit.count())) < 0 && errno == EINTR) {
+    limit = std::max(std::chrono::ceil<std::chrono::milliseconds>(end - Clock::now()), {});
+  }
+  ::close(fd);
+  return ended.revents != 0;
+}
 
 Process::Process(const std::vector<std::string>& words, std::string output_file)
     : output_file_(std::move(output_file)) {
@@ -57,12 +74,7 @@ std::optional<int> Process::Reap(bool block) {
 
 std::optional<int> Process::Wait(std::chrono::milliseconds limit) {
   if (auto code = Reap(/*block=*/false)) return code;
-  const int fd = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
-  RF_CHECK(fd >= 0);
-  pollfd ended{fd, POLLIN, 0};
-  ::poll(&ended, 1, static_cast<int>(limit.count()));
-  ::close(fd);
-  return Reap(/*block=*/false);
+  return AwaitEnd(pid_, limit) ? Reap(/*block=*/false) : std::nullopt;
 }
 
 void Process::Kill() {

@@ -10,6 +10,10 @@
 
 namespace ringfort::chaos {
 
+/// Waits until any process has ended with all its threads: only then are its ports free. False: the
+/// time is over.
+bool AwaitEnd(pid_t pid, std::chrono::milliseconds limit);
+
 /// Started by the constructor; killed and reaped by the destructor if it still runs. What it prints
 /// goes to a file. One thread.
 class Process {

@@ -80,6 +80,8 @@ struct RunRecord {
   std::uint64_t operations = 0;
   /// Of those, the ones that were answered and are judged.
   std::uint64_t answered = 0;
+  /// By each kind of write that was tried, as "batch": how many succeeded.
+  std::map<std::string, std::uint64_t> acknowledged = {};
   /// The writes whose effect the client never learned.
   std::uint64_t unknown = 0;
   std::vector<Violation> violations = {};

@@ -5,6 +5,8 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "tools/bench/histogram.h"
+
 namespace ringfort::chaos {
 
 std::vector<FaultCost> CostsOf(const RunRecord& record) {
@@ -15,11 +17,8 @@ std::vector<FaultCost> CostsOf(const RunRecord& record) {
   std::vector<FaultCost> costs;
   for (auto& [name, times] : by_name) {
     std::sort(times.begin(), times.end());
-    const auto rank = [&times = times](double part) {
-      return times[std::min(times.size() - 1,
-                            static_cast<std::size_t>(part * static_cast<double>(times.size())))];
-    };
-    costs.push_back({name, times.size(), rank(0.5), rank(0.99), times.back()});
+    costs.push_back({name, times.size(), bench::Percentile(times, 0.5),
+                     bench::Percentile(times, 0.99), times.back()});
   }
   return costs;
 }

@@ -108,6 +108,7 @@ class ChaosRun {
       record_.operations += client->other_operations();
       record_.answered += client->other_operations() - client->other_unknown();
       record_.unknown += client->other_unknown();
+      for (const auto& [kind, count] : client->acknowledged()) record_.acknowledged[kind] += count;
     }
     record_.answered += histories_.answered();
     record_.operations += histories_.operations();

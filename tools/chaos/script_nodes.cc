@@ -4,10 +4,9 @@
 #include <fstream>
 #include <regex>
 #include <sstream>
-#include <thread>
+#include <string_view>
 #include <utility>
 
-#include "tools/chaos/clock.h"
 #include "tools/chaos/process.h"
 
 namespace ringfort::chaos {
@@ -58,13 +57,22 @@ std::string ScriptNodes::FileOf(std::uint32_t node, const std::string& kind) con
   return (dir_ / ("node-" + std::to_string(node) + "." + kind)).string();
 }
 
-// A recorded id may be another program's by now.
+// A recorded id may be another program's by now, or that of another cluster's node.
 pid_t ScriptNodes::pid(std::uint32_t node) {
   pid_t pid = 0;
   std::ifstream(FileOf(node, "pid")) >> pid;
   std::error_code gone;
-  const auto program = std::filesystem::read_symlink("/proc/" + std::to_string(pid) + "/exe", gone);
-  return !gone && program.filename().string().starts_with("ringfortd") ? pid : 0;
+  const std::filesystem::path process = "/proc/" + std::to_string(pid);
+  const auto program = std::filesystem::read_symlink(process / "exe", gone);
+  if (gone || !program.filename().string().starts_with("ringfortd")) return 0;
+  constexpr std::string_view kFlag = "--data_dir=";
+  const std::filesystem::path own = dir_ / ("node-" + std::to_string(node));
+  std::ifstream words(process / "cmdline");
+  for (std::string word; std::getline(words, word, '\0');) {
+    if (!word.starts_with(kFlag)) continue;
+    if (std::filesystem::equivalent(word.substr(kFlag.size()), own, gone)) return pid;
+  }
+  return 0;
 }
 
 void ScriptNodes::Start(std::uint32_t node, const std::vector<std::string>& /*flags*/) {
@@ -86,25 +94,24 @@ void ScriptNodes::Signal(std::uint32_t node, int signal) {
   if (const pid_t process = pid(node); process != 0) ::kill(process, signal);
 }
 
-void ScriptNodes::Kill(std::uint32_t node) {
+bool ScriptNodes::End(std::uint32_t node, int signal, std::chrono::milliseconds limit) {
   {
     const std::lock_guard lock(mutex_);
     ended_.insert(node);
   }
-  Signal(node, SIGKILL);
-  while (pid(node) != 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  const pid_t process = pid(node);
+  if (process == 0) return true;
+  ::kill(process, signal);
+  return AwaitEnd(process, limit);
+}
+
+// What is still there after that keeps its ports, and is found at the end of the run.
+void ScriptNodes::Kill(std::uint32_t node) {
+  End(node, SIGKILL, std::chrono::minutes(2));
 }
 
 std::optional<int> ScriptNodes::Stop(std::uint32_t node, std::chrono::milliseconds limit) {
-  {
-    const std::lock_guard lock(mutex_);
-    ended_.insert(node);
-  }
-  Signal(node, SIGTERM);
-  for (const auto end = Clock::now() + limit; Clock::now() < end;) {
-    if (pid(node) == 0) return 0;
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));  // Between two looks.
-  }
+  if (End(node, SIGTERM, limit)) return 0;
   Kill(node);
   return std::nullopt;
 }

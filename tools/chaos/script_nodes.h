@@ -42,6 +42,8 @@ class ScriptNodes final : public Nodes {
   ScriptNodes(std::filesystem::path script, std::filesystem::path dir, std::string log)
       : script_(std::move(script)), dir_(std::move(dir)), log_(std::move(log)) {}
   void Signal(std::uint32_t node, int signal);
+  /// Whether it has ended in that time.
+  bool End(std::uint32_t node, int signal, std::chrono::milliseconds limit);
   [[nodiscard]] std::string FileOf(std::uint32_t node, const std::string& kind) const;
 
   const std::filesystem::path script_;

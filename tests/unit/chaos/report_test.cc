@@ -54,11 +54,22 @@ TEST(ChaosReport, AnActionThatNeverHasAnEffectProvesNothing) {
   EXPECT_THAT(WhyTooLittle(record), HasSubstr("no drain had any effect"));
 }
 
+// Counters that stay at 0 and a bank that sums to 0 would pass.
+TEST(ChaosReport, AKindOfWriteThatIsAlwaysRefusedProvesNothing) {
+  RunRecord record = Record();
+  record.answered = record.operations;
+  record.acknowledged = {{"batch", 1}, {"put", 5}};
+  EXPECT_EQ(WhyTooLittle(record), "");
+  record.acknowledged["batch"] = 0;
+  EXPECT_THAT(WhyTooLittle(record), HasSubstr("no batch was acknowledged"));
+}
+
 TEST(ChaosReport, JsonHasWhatFaultsCost) {
   const auto json = nlohmann::json::parse(JsonReport(Record()));
   EXPECT_EQ(json["verdict"], "ok");
   ASSERT_EQ(json["fault_kinds"].size(), 1U);
   EXPECT_EQ(json["fault_kinds"][0]["count"], 2);
+  EXPECT_EQ(json["fault_kinds"][0]["unavailable_median_ms"], 190.0);
   EXPECT_EQ(json["fault_kinds"][0]["unavailable_max_ms"], 210.0);
   EXPECT_EQ(json["faults"][0]["begin_s"], 1.0);
 }
