@@ -162,8 +162,17 @@ void Channel::OnOpen(const std::shared_ptr<Connection>& connection) {
       options_.connect_timeout,
       {Code::kUnavailable, address_.ToString() + " accepts connections but does not answer a "
                                                  "hello; check what runs there"});
+  const proto::Hello hello = MakeHello();
+  if (connection->encrypted()) {
+    const Status own = CheckOwnCluster(*connection, options_.keyring->current()->own(), hello);
+    // Who has met his cluster before is not refused: its nodes have moved, and he asks for the map.
+    const bool knows_it = options_.cluster_id != ClusterId() || !options_.cluster_name.empty();
+    if (!own.ok())
+      return BreakOff({knows_it ? Code::kWrongCluster : own.code(),
+                       address_.ToString() + ": " + own.message()});
+  }
   // The outbox is empty, so the hello is always taken.
-  static_cast<void>(connection->Send(wire::FrameType::kHello, 0, MakeHello()));
+  static_cast<void>(connection->Send(wire::FrameType::kHello, 0, hello));
 }
 
 void Channel::OnFrames(std::span<const wire::Frame> frames) {

@@ -117,6 +117,13 @@ void PeerDial::TakeGoodbye(const wire::Frame& frame) {
 void PeerDial::TakeChallenge(const wire::Frame& frame) {
   const std::shared_ptr<const tls::Secret>& secret = owner_->trust().secret;
   if (secret == nullptr || !proof_.empty()) return;  // It waits in vain.
+  // Else who listens here could have a hello of his own proved: the start of a longer challenge
+  // would pass for more fields of ours.
+  if (connection_->encrypted() || std::exchange(is_challenged_, true) ||
+      frame.payload.size() != sizeof(tls::Nonce)) {
+    return Reject({Code::kUnauthenticated,
+                   "it sends a challenge that no node would send (look at what listens there)"});
+  }
   said_ += frame.payload;
   static_cast<void>(connection_->Send(wire::FrameType::kProof, 0, secret->Prove(kDialer, said_)));
 }

@@ -97,6 +97,7 @@ class PeerDial final : public Connection::Handler, public std::enable_shared_fro
   MonotonicTime opened_at_ = kNever;
   MonotonicTime answered_at_ = kNever;
   bool rejected_ = false;
+  bool is_challenged_ = false;
   /// What was said so far, for proofs by the secret, and the other side's.
   std::string said_;
   std::string proof_;

@@ -12,6 +12,12 @@ Status Unproved(std::string why) {
   return {Code::kUnauthenticated, std::move(why)};
 }
 
+Status CheckCertified(const auth::Identity& client, const std::string& cluster_name) {
+  if (client.cluster == cluster_name) return Status::Ok();
+  return Unproved("the client's certificate is for cluster '" + client.cluster + "', this is '" +
+                  cluster_name + "'");
+}
+
 }  // namespace
 
 Result<std::shared_ptr<const auth::Identity>> JudgeClient(const Trust& trust,
@@ -33,10 +39,7 @@ Result<std::shared_ptr<const auth::Identity>> JudgeClient(const Trust& trust,
   }
   const std::optional<auth::Identity>& shown = connection.shown();
   if (!shown) return Unproved("the client shows neither a certificate nor a token");
-  if (shown->cluster != cluster_name) {
-    return Unproved("the client's certificate is for cluster '" + shown->cluster + "', this is '" +
-                    cluster_name + "'");
-  }
+  if (Status status = CheckCertified(*shown, cluster_name); !status.ok()) return status;
   return std::make_shared<const auth::Identity>(*shown);
 }
 
@@ -51,6 +54,17 @@ Status CheckShownNode(const Connection& connection, const std::string& cluster_n
   return Unproved("who says that it is " + name + " of cluster '" + cluster_name +
                   "' has the certificate of " + auth::UriOf(*shown) +
                   " (give each node its own: ringfortctl certs node)");
+}
+
+// As JudgeClient would refuse it. But the other side may be no honest node.
+Status CheckOwnCluster(const Connection& connection, const std::optional<auth::Identity>& own,
+                       const proto::Hello& hello) {
+  const std::optional<auth::Identity>& shown = connection.shown();
+  if (!shown) return Status::Ok();
+  if (tls::IsForAnotherCluster(hello.token(), shown->cluster)) {
+    return Unproved("the token is for another cluster (`aud`); this is '" + shown->cluster + "'");
+  }
+  return hello.token().empty() && own ? CheckCertified(*own, shown->cluster) : Status::Ok();
 }
 
 Status JudgePeer(const Trust& trust, const Connection& connection, const proto::Hello& hello,

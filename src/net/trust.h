@@ -52,7 +52,13 @@ Result<std::shared_ptr<const auth::Identity>> JudgeClient(const Trust& trust,
 /// kUnauthenticated.
 Status CheckShownNode(const Connection& connection, const std::string& cluster_name, NodeId node);
 
-/// The same of a node that dials; where it has yet to answer a challenge: kOk and `*challenge`.
+/// Whether a client has reached a node of its own cluster, before it says `hello`: one authority
+/// may serve several. `own`: the client's certificate. kUnauthenticated.
+Status CheckOwnCluster(const Connection& connection, const std::optional<auth::Identity>& own,
+                       const proto::Hello& hello);
+
+/// As CheckShownNode, of a node that dials; where it has yet to answer a challenge: kOk and
+/// `*challenge`.
 Status JudgePeer(const Trust& trust, const Connection& connection, const proto::Hello& hello,
                  const std::string& cluster_name, bool* challenge);
 

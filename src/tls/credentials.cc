@@ -119,18 +119,33 @@ int VerifyChain(int good, X509_STORE_CTX* check) {
   return 1;
 }
 
-/// A list that is damaged, or of an earlier authority of the same name, would shut everybody out.
-bool HasFalseList(X509_STORE* store) {
+/// They stay the store's. All at once: a look at the store sorts its objects.
+std::vector<X509_CRL*> ListsIn(const X509_STORE* store) {
   const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(store);
-  std::vector<X509_CRL*> lists;  // First all: a look at the store sorts its objects.
+  std::vector<X509_CRL*> lists;
   for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
     if (X509_CRL* list = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(objects, i))) {
       lists.push_back(list);
     }
   }
-  return std::ranges::any_of(lists, [store](X509_CRL* list) {
+  return lists;
+}
+
+/// A list that is damaged, or of an earlier authority of the same name, would shut everybody out.
+bool HasFalseList(X509_STORE* store) {
+  return std::ranges::any_of(ListsIn(store), [store](X509_CRL* list) {
     const Signer signer = SignerOf(list, store);
     return signer.is_named && signer.certificate == nullptr;
+  });
+}
+
+/// So would a node with nothing but lists of authorities that it does not know.
+bool HasOnlyForeignLists(const SSL_CTX* context) {
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
+  const X509_NAME* const issuer = X509_get_issuer_name(SSL_CTX_get0_certificate(context));
+  const std::vector<X509_CRL*> lists = ListsIn(store);
+  return !lists.empty() && std::ranges::none_of(lists, [&](X509_CRL* list) {
+    return X509_NAME_cmp(issuer, X509_CRL_get_issuer(list)) == 0 || SignerOf(list, store).is_named;
   });
 }
 
@@ -185,7 +200,10 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
   const std::string revoked = dir + "/" + kRevokedFile;
   if (MayExist(revoked)) {
     X509_STORE* const store = SSL_CTX_get_cert_store(context);
-    if (SSL_CTX_load_verify_file(context, revoked.c_str()) != 1) {
+    // Lists alone: a certificate in this file must not become an authority.
+    X509_LOOKUP* const lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+    RF_CHECK(lookup != nullptr) << LastError();
+    if (X509_load_crl_file(lookup, revoked.c_str(), X509_FILETYPE_PEM) <= 0) {
       return Unusable(revoked, LastError());
     }
     if (HasFalseList(store)) {
@@ -197,6 +215,10 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
     X509_STORE_set_verify_cb(store, VerifyChain);
   }
   if (Status status = loaded->LoadOwn(dir); !status.ok()) return status;
+  if (loaded->own_ && loaded->own_->node() != NodeId() && HasOnlyForeignLists(context)) {
+    return Unusable(revoked,
+                    "no list in it is by an authority in " + ca + " (copy that of this cluster)");
+  }
   Result<TokenKeys> keys = TokenKeys::Load(dir + "/" + kTokenKeysDir);
   if (!keys.ok()) return keys.status();
   loaded->token_keys_ = *std::move(keys);

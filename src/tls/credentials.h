@@ -3,7 +3,9 @@
 //   ca.crt            whose certificates count: the cluster's own authority
 //   tls.crt, tls.key  this program's certificate, with those between it and the authority, and its
 //                     key. A client that shows a token needs none.
-//   crl.pem           certificates that were revoked; need not be there
+//   crl.pem           certificates that were revoked; need not be there. Only those of nodes and
+//                     clients are looked up in it: to revoke an intermediate authority does
+//                     nothing.
 //   token-keys/*.pem  public keys of who signs tokens; need not be there
 //
 // Everybody is named by a URI in the certificate (auth/identity.h), never by where he is.

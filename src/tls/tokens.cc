@@ -138,14 +138,13 @@ std::string Text(const Json& object, const char* name) {
   return found != object.end() && found->is_string() ? found->get<std::string>() : "";
 }
 
-/// As they are granted something. What is no name, and what is beyond the limit, counts for
-/// nothing.
+/// As they are granted something. What is no name counts for nothing. At most one beyond the limit.
 std::vector<std::string> GroupsOf(const Json& claims) {
   std::vector<std::string> groups;
   const auto found = claims.find("groups");
   if (found == claims.end() || !found->is_array()) return groups;
   for (const Json& group : *found) {
-    if (groups.size() == kGroupsMax) break;
+    if (groups.size() > kGroupsMax) break;
     if (!group.is_string() || !auth::IsName(group.get_ref<const std::string&>())) continue;
     groups.push_back(auth::kGroupMark + group.get<std::string>());
   }
@@ -286,11 +285,20 @@ Result<auth::Identity> TokenKeys::Judge(std::string_view token, const std::strin
   if (!role.ok() || *role == auth::Role::kNode) return Refused("it names no role of clients");
   if (!auth::IsName(name)) return Refused("it names nobody (`sub`)");
   if (has_prefix && !prefix->is_string()) return Refused("its `prefix` is no text");
+  std::vector<std::string> groups = GroupsOf(claims);
+  if (groups.size() > kGroupsMax) {
+    // What is granted to a group that is left out might allow less than the role.
+    if (*role != auth::Role::kGuest) {
+      return Refused("it names a role and more than " + std::to_string(kGroupsMax) +
+                     " `groups`; ask for one with fewer");
+    }
+    groups.pop_back();
+  }
   return auth::Identity{.cluster = cluster,
                         .role = *role,
                         .name = name,
                         .prefix = has_prefix ? prefix->get<std::string>() : "",
-                        .groups = GroupsOf(claims),
+                        .groups = std::move(groups),
                         .good_until = *end,
                         .issuer = key->first,
                         .issuer_digest = key->second.digest};
@@ -299,6 +307,13 @@ Result<auth::Identity> TokenKeys::Judge(std::string_view token, const std::strin
 bool TokenKeys::HasIssuerOf(const auth::Identity& identity) const {
   const auto key = keys_.find(identity.issuer);
   return key != keys_.end() && key->second.digest == identity.issuer_digest;
+}
+
+bool IsForAnotherCluster(std::string_view token, const std::string& cluster) {
+  const auto parts = Split(token);
+  if (!parts) return false;
+  const Json claims = ParsePart((*parts)[1]);
+  return !claims.is_discarded() && !IsFor(claims, cluster);
 }
 
 Result<std::string> DescribeToken(std::string_view token) {

@@ -45,6 +45,9 @@ class TokenKeys {
   std::map<std::string, Issuer, std::less<>> keys_;
 };
 
+/// By what the token says itself, for its holder. False for what is no token.
+bool IsForAnotherCluster(std::string_view token, const std::string& cluster);
+
 /// What stands in a token, for people: two lines of JSON. Proves nothing.
 Result<std::string> DescribeToken(std::string_view token);
 

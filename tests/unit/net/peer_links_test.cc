@@ -17,6 +17,7 @@
 #include "ringfort/limits.h"
 #include "tests/unit/net/loopback.h"
 #include "tests/unit/tls/scratch.h"
+#include "tls/files.h"
 #include "tls/session.h"
 
 namespace ringfort::net {
@@ -674,6 +675,29 @@ TEST_F(PeerLinksWithTls, WhoIsRefusedBothWaysHearsWhatIsWrongWithTls) {
   const auto one = Node(1, {.keyring = KeyringOf(1), .unproved_peers = true});
   const auto two = Node(2, {.keyring = *tls::Keyring::Open(other + "/2")});
   EXPECT_THAT(Identify(one.get(), *two).status().message(), testing::HasSubstr("certificate"));
+}
+
+// The run: who listens at a stopped node's address says this node's hello to a third one, with more
+// fields behind it. He sends those and the third one's challenge here, and has that hello proved.
+TEST_F(PeerLinksWithTls, OnlyOneChallengeOfTheRightSizeIsAnsweredByTheSecret) {
+  ASSERT_TRUE(tls::WriteNewFile(dir_ + "/secret", std::string(32, 's'), true).ok());
+  const auto secret = std::make_shared<const tls::Secret>(*tls::Secret::Load(dir_ + "/secret"));
+  const auto proofs_for = [&](const std::vector<std::size_t>& sizes) {
+    const auto one = Node(1, {.secret = secret});
+    FakePeer peer;
+    one->Know(2, peer.port());
+    peer.TakeHello();
+    int proofs = 0;
+    for (const std::size_t size : sizes) {
+      std::string frame;
+      wire::AppendFrame(&frame, wire::FrameType::kChallenge, 0, std::string(size, 'x'));
+      peer.sockets.back()->Write(frame);
+      if (peer.sockets.back()->ReadPayload().size() == secret->Prove(kDialer, "").size()) ++proofs;
+    }
+    return proofs;
+  };
+  EXPECT_EQ(proofs_for({sizeof(tls::Nonce) + 8}), 0);
+  EXPECT_EQ(proofs_for({sizeof(tls::Nonce), sizeof(tls::Nonce)}), 1);
 }
 
 // As through a tunnel that begins on this machine: each dial was given up after a second.

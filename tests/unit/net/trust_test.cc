@@ -5,6 +5,7 @@
 #include <openssl/pem.h>
 
 #include <deque>
+#include <fstream>
 #include <functional>
 #include <memory>
 
@@ -172,6 +173,20 @@ class TrustTest : public tls::WithAuthority {
     }
     if (more_hellos > 0) answer = stranger->answer.Next();
     connection->Close({Code::kCancelled, "heard"});
+    return answer.value_or(Status(Code::kInternal, "no answer"));
+  }
+  /// How a call of a client with these options ends.
+  Status Call(Channel::Options options) {
+    const auto channel =
+        std::make_shared<Channel>(&loop_, &group_, Address{"127.0.0.1", port_}, std::move(options));
+    Mailbox<Status> answers;
+    RunOn(&loop_, [&] {
+      channel->Call(proto::Request(), [&answers](const Result<proto::Response>& answer) {
+        answers.Put(answer.status());
+      });
+    });
+    const std::optional<Status> answer = answers.Next();
+    RunOn(&loop_, [&] { channel->Close({Code::kCancelled, "heard"}); });
     return answer.value_or(Status(Code::kInternal, "no answer"));
   }
   static proto::Hello HelloOfNode(std::uint32_t node) {
@@ -664,17 +679,38 @@ TEST_F(TrustTest, ATokenIsShownToNodesOnly) {
   Channel::Options options;
   options.keyring = *tls::Keyring::Open(Make(auth::Role::kReadWrite, "ada"));
   options.token = [&shown] { return std::to_string(++shown); };
-  const auto channel =
-      std::make_shared<Channel>(&loop_, &group_, Address{"127.0.0.1", port_}, std::move(options));
-  Mailbox<Status> answers;
-  RunOn(&loop_, [&] {
-    channel->Call(proto::Request(), [&answers](const Result<proto::Response>& answer) {
-      answers.Put(answer.status());
-    });
-  });
-  EXPECT_THAT(answers.Next().value().message(), HasSubstr("has the certificate of"));
-  RunOn(&loop_, [&] { channel->Close({Code::kCancelled, "heard"}); });
+  EXPECT_THAT(Call(std::move(options)).message(), HasSubstr("has the certificate of"));
   EXPECT_EQ(shown, 0);
+}
+
+// The run: two clusters trust the same authorities. A node of one takes an address of the other,
+// and is shown the tokens and the writes of its clients.
+TEST_F(TrustTest, AClientSaysNothingToANodeOfAnotherCluster) {
+  const std::string bank = dir_ + "/bank";
+  const std::string ada = bank + "/ada";
+  const std::chrono::hours life(1);
+  ASSERT_TRUE(tls::MakeAuthority(bank, "bank", life).ok());
+  ASSERT_TRUE(tls::MakeCertificate(bank, ada, {.name = "ada"}, life).ok());
+  const std::string node = Make(auth::Role::kNode, "1");
+  std::ofstream(ada + "/" + tls::kCaFile, std::ios::app)
+      << *tls::ReadFile(dir_ + "/" + tls::kCaFile);
+  std::ofstream(node + "/" + tls::kCaFile, std::ios::app)
+      << *tls::ReadFile(bank + "/" + tls::kCaFile);
+  Open({.keyring = *tls::Keyring::Open(node)});
+  Channel::Options options;
+  options.keyring = *tls::Keyring::Open(ada);
+  // An honest node would refuse, too. Its words would follow "says:".
+  const std::string address = "127.0.0.1:" + std::to_string(port_);
+  EXPECT_EQ(Call(options).message(),
+            address + ": the client's certificate is for cluster 'bank', this is 'shop'");
+  ASSERT_TRUE(tls::MakeTokenKey(bank, "issuer").ok());
+  options.token = [&bank] {
+    return tls::MintTokenBy(bank + "/issuer.key", {.cluster = "bank", .name = "ada"}).value();
+  };
+  EXPECT_EQ(Call(options).message(),
+            address + ": the token is for another cluster (`aud`); this is 'shop'");
+  options.cluster_id = ClusterId{1, 2};
+  EXPECT_EQ(Call(options).code(), Code::kWrongCluster) << "its nodes may be elsewhere by now";
 }
 
 TEST_F(TrustTest, WithoutTlsASecretTellsNodesFromStrangers) {

@@ -132,15 +132,36 @@ TEST_F(CredentialsTest, ANodeStaysItselfWhateverItsFilesSay) {
 }
 
 // Passed over, it would revoke nobody, and without a word.
-TEST_F(CredentialsTest, AListThatTheAuthorityHasNotSignedIsRefused) {
-  const std::string other = dir_ + "/other";
-  const std::chrono::hours life(1);
-  ASSERT_TRUE(MakeAuthority(other, "shop", life).ok());
-  ASSERT_TRUE(MakeCertificate(other, other + "/eve", {.name = "eve"}, life).ok());
-  ASSERT_TRUE(Revoke(other, other + "/eve").ok());
-  const std::string dir = Make(auth::Role::kNode, "1");
-  fs::copy(other + "/" + kRevokedFile, dir);
-  EXPECT_THAT(Credentials::Load(dir).status().message(), HasSubstr("not signed by an authority"));
+/// A node is given the list of another authority.
+class AnotherList : public CredentialsTest {
+ protected:
+  /// Why it is refused, with that file of the authority behind it.
+  std::string WhyRefused(const std::string& cluster, const std::string& behind = "") {
+    const std::string other = dir_ + "/other";
+    const std::chrono::hours life(1);
+    EXPECT_TRUE(MakeAuthority(other, cluster, life).ok());
+    EXPECT_TRUE(MakeCertificate(other, other + "/eve", {.name = "eve"}, life).ok());
+    EXPECT_TRUE(Revoke(other, other + "/eve").ok());
+    const std::string dir = Make(auth::Role::kNode, "1");
+    std::ofstream(dir + "/" + kRevokedFile)
+        << ReadFile(other + "/" + kRevokedFile).value()
+        << (behind.empty() ? "" : ReadFile(other + "/" + behind).value());
+    return Credentials::Load(dir).status().message();
+  }
+};
+
+TEST_F(AnotherList, ThatTheAuthorityHasNotSignedIsRefused) {
+  EXPECT_THAT(WhyRefused("shop"), HasSubstr("not signed by an authority"));
+}
+
+// The run: who can change the list on its way to the nodes adds an authority of his own.
+TEST_F(AnotherList, BringsNoAuthorityAlong) {
+  EXPECT_THAT(WhyRefused("shop", kCaFile), HasSubstr("not signed by an authority"));
+}
+
+// The run: the nodes take it, and then find no list for anybody: each link and client is shut out.
+TEST_F(AnotherList, OfAnotherClusterIsRefused) {
+  EXPECT_THAT(WhyRefused("staging"), HasSubstr("no list in it is by an authority"));
 }
 
 TEST_F(CredentialsTest, NothingIsMadeTwice) {

@@ -112,25 +112,47 @@ TEST_F(TokensTest, OfAnotherKeyWithTheSameNameAreRefused) {
 }
 
 // With claims that only other issuers make.
-TEST_F(TokensTest, BeginWhenTheySayAndNameGroups) {
-  const auto begin = system_clock::to_time_t(system_clock::now() + std::chrono::hours(1));
-  const std::string text =
-      Base64(R"({"alg":"EdDSA","kid":"issuer"})") + "." +
-      Base64(R"({"aud":["shop"],"sub":"ada","groups":["billing",7,"no name"],"nbf":)" +
-             std::to_string(begin) + R"(,"exp":)" + std::to_string(begin + 7200) + "}");
-  const std::unique_ptr<BIO, Freer<BIO_free_all>> file(
-      BIO_new_file((dir_ + "/issuer.key").c_str(), "r"));
-  const Key key(PEM_read_bio_PrivateKey(file.get(), nullptr, nullptr, nullptr));
-  const std::unique_ptr<EVP_MD_CTX, Freer<EVP_MD_CTX_free>> signer(EVP_MD_CTX_new());
-  std::string signature(64, '\0');
-  std::size_t size = signature.size();
-  ASSERT_EQ(EVP_DigestSignInit(signer.get(), nullptr, nullptr, nullptr, key.get()), 1);
-  ASSERT_EQ(EVP_DigestSign(signer.get(), reinterpret_cast<unsigned char*>(signature.data()), &size,
-                           reinterpret_cast<const unsigned char*>(text.data()), text.size()),
-            1);
-  const std::string token = text + "." + Base64(signature);
+/// As another issuer makes them.
+class TokensWithClaims : public TokensTest {
+ protected:
+  /// For ada, and good for three hours.
+  std::string With(const std::string& claims) {
+    const std::string text =
+        Base64(R"({"alg":"EdDSA","kid":"issuer"})") + "." +
+        Base64(R"({"aud":["shop"],"sub":"ada","exp":)" + InHours(3) + "," + claims + "}");
+    const std::unique_ptr<BIO, Freer<BIO_free_all>> file(
+        BIO_new_file((dir_ + "/issuer.key").c_str(), "r"));
+    const Key key(PEM_read_bio_PrivateKey(file.get(), nullptr, nullptr, nullptr));
+    const std::unique_ptr<EVP_MD_CTX, Freer<EVP_MD_CTX_free>> signer(EVP_MD_CTX_new());
+    std::string signature(64, '\0');
+    std::size_t size = signature.size();
+    EXPECT_EQ(EVP_DigestSignInit(signer.get(), nullptr, nullptr, nullptr, key.get()), 1);
+    EXPECT_EQ(
+        EVP_DigestSign(signer.get(), reinterpret_cast<unsigned char*>(signature.data()), &size,
+                       reinterpret_cast<const unsigned char*>(text.data()), text.size()),
+        1);
+    return text + "." + Base64(signature);
+  }
+  static std::string InHours(int hours) {
+    return std::to_string(system_clock::to_time_t(system_clock::now() + std::chrono::hours(hours)));
+  }
+};
+
+TEST_F(TokensWithClaims, BeginWhenTheySayAndNameGroups) {
+  const std::string token = With(R"("groups":["billing",7,"no name"],"nbf":)" + InHours(1));
   ExpectRefused(token, "nbf");
   EXPECT_THAT(Judge(token, std::chrono::hours(2))->groups, testing::ElementsAre("@billing"));
+}
+
+// The run: contractors may only read. That is the 33rd group of a token whose role may write.
+TEST_F(TokensWithClaims, HaveNoRoleWhereGroupsAreLeftOut) {
+  std::string groups = R"("groups":["g1")";
+  for (int i = 2; i <= 32; ++i) groups += ",\"g" + std::to_string(i) + "\"";
+  const std::string role = R"("role":"readwrite",)";
+  EXPECT_EQ(Judge(With(role + groups + "]"))->groups.size(), 32U);
+  groups += R"(,"contractors"])";
+  ExpectRefused(With(role + groups), "more than 32 `groups`");
+  EXPECT_EQ(Judge(With(groups))->groups.size(), 32U);
 }
 
 // RFC 8037, appendix A.4: signed by the key of appendix A.2.
