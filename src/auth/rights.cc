@@ -58,6 +58,11 @@ Status Denied(const Identity& who, Right right, bool is_granted) {
 
 }  // namespace
 
+Status CheckTime(const Identity& who, std::chrono::system_clock::time_point now) {
+  if (who.good_until > now) return Status::Ok();
+  return {Code::kUnauthenticated, "the time of " + who.name + "'s token is over (show another)"};
+}
+
 Status Check(const Access& access, const Identity& who, Right right) {
   bool is_granted = false;
   const auto may = [right](const Grant& grant) { return Has(grant.role, right); };

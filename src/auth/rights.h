@@ -1,6 +1,7 @@
 // Who may do what.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string_view>
 
@@ -18,6 +19,8 @@ enum class Right : std::uint8_t {
   kOperate,  ///< Change the cluster, and see what others did.
 };
 
+/// What holds for every request. kUnauthenticated: the time of his token is over.
+Status CheckTime(const Identity& who, std::chrono::system_clock::time_point now);
 /// By what is granted to his name; else to his groups, all together; else by his certificate or
 /// token. Nodes have every right. kPermissionDenied, naming what is missing and never what there
 /// is.

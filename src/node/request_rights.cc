@@ -29,12 +29,6 @@ Status CheckKeys(const auth::Access& access, const auth::Identity& who, Right ri
   return auth::Check(access, who, right);
 }
 
-/// What holds for every request.
-Status CheckCaller(const auth::Identity& who, std::chrono::system_clock::time_point now) {
-  if (who.good_until > now) return Status::Ok();
-  return {Code::kUnauthenticated, "the time of " + who.name + "'s token is over (show another)"};
-}
-
 /// A node says only of itself that it is there.
 Status CheckMeta(const auth::Access& access, const auth::Identity& who,
                  const proto::MetaRequest& meta) {
@@ -49,7 +43,7 @@ Status CheckMeta(const auth::Access& access, const auth::Identity& who,
 
 Status CheckRights(const auth::Access& access, const auth::Identity& who,
                    const proto::Request& request, std::chrono::system_clock::time_point now) {
-  if (Status status = CheckCaller(who, now); !status.ok()) return status;
+  if (Status status = auth::CheckTime(who, now); !status.ok()) return status;
   switch (request.body_case()) {
     case proto::Request::kGetMap: return auth::Check(access, who, Right::kFind);
     case proto::Request::kOpenSession:
@@ -73,7 +67,7 @@ Status CheckRights(const auth::Access& access, const auth::Identity& who,
 bool IsAllowed(const auth::Access& access, const auth::Identity& who,
                const wire::PointRequest& point, std::chrono::system_clock::time_point now) {
   const Right right = point.put ? Right::kWrite : Right::kRead;
-  return CheckCaller(who, now).ok() && CheckKeys(access, who, right, std::array{point}).ok();
+  return auth::CheckTime(who, now).ok() && CheckKeys(access, who, right, std::array{point}).ok();
 }
 
 Status CheckGrantsAreFresh(const auth::Identity* who, MonotonicTime meta_heard_at,

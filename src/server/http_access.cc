@@ -33,10 +33,11 @@ Result<std::string> HttpAccess::Check(const net::HttpRequest& request, auth::Rig
     return Status(Code::kPermissionDenied,
                   "a page of another site asks for this (open it by its address)");
   }
+  const auto now = std::chrono::system_clock::now();
   std::optional<auth::Identity> who = request.shown;
   if (!request.token.empty() && rules_.keyring != nullptr) {
-    Result<auth::Identity> judged = rules_.keyring->current()->token_keys().Judge(
-        request.token, rules_.cluster_name(), std::chrono::system_clock::now());
+    Result<auth::Identity> judged =
+        rules_.keyring->current()->token_keys().Judge(request.token, rules_.cluster_name(), now);
     if (!judged.ok()) return judged.status();
     who = *std::move(judged);
   }
@@ -45,6 +46,7 @@ Result<std::string> HttpAccess::Check(const net::HttpRequest& request, auth::Rig
       return Status(Code::kUnauthenticated,
                     "the certificate is for cluster '" + who->cluster + "'");
     }
+    if (const Status good = auth::CheckTime(*who, now); !good.ok()) return good;
     if (const Status may = rules_.check(*who, right); !may.ok()) return may;
     if (request.is_post && right == auth::Right::kOperate && rules_.check_fresh) {
       if (const Status fresh = rules_.check_fresh(*who); !fresh.ok()) return fresh;

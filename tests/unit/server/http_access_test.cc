@@ -80,6 +80,19 @@ TEST_F(HttpAccessByProof, ACertificateSaysWhat) {
   EXPECT_FALSE(access.Check(request, Right::kStatus).ok());
 }
 
+// The run: for a minute after its end, the node's port refuses a token, and the page takes its
+// orders.
+TEST_F(HttpAccessByProof, WhoseTimeIsOverMayDoNothing) {
+  net::HttpRequest request = Posts("node1:7111");
+  request.shown =
+      auth::Identity{.cluster = "shop",
+                     .role = auth::Role::kOperator,
+                     .name = "dave",
+                     .good_until = std::chrono::system_clock::now() - std::chrono::seconds(1)};
+  EXPECT_THAT(Of(/*is_local=*/false).Check(request, Right::kOperate).status().message(),
+              HasSubstr("is over"));
+}
+
 TEST_F(HttpAccessByProof, OnTheNodesOwnMachineOnlyChangesNeedOne) {
   const HttpAccess access = Of(/*is_local=*/true);
   EXPECT_TRUE(access.Check(Asks("127.0.0.1:7111"), Right::kStatus).ok());
