@@ -147,11 +147,12 @@ std::uint64_t RocksStore::BytesForMerges() const {
   return std::clamp(free - std::min(free, kept), free / 16, free / 2);
 }
 
-void RocksStore::Reclaim(storage::DiskRoom room) {
+void RocksStore::Reclaim(storage::DiskRoom room, const std::function<void()>& between) {
   std::uint64_t expired = 0;
   for (const Name name : List()) {
     if (closing_) return;
     Maintain(name, [&](const Family& family) { expired += family.reclaimer->Run(room); });
+    between();
   }
   expired_entries_ = expired;
 }

@@ -69,8 +69,11 @@ class RocksStore : public storage::ShardStore {
       Name name, storage::Applied applied, std::vector<storage::SnapshotFile> files) override;
 
   /// Gives back the space of deleted and expired entries, as Reclaimer::Run says, in every map that
-  /// was opened. Takes its time. One caller.
-  void Reclaim(storage::DiskRoom room = storage::DiskRoom::kEnough);
+  /// was opened. Takes its time. `between` is called after each map, and may use the store. One
+  /// caller.
+  void Reclaim(
+      storage::DiskRoom room = storage::DiskRoom::kEnough,
+      const std::function<void()>& between = [] {});
   /// How many entries had expired, when Reclaim looked last, and still take space.
   [[nodiscard]] std::uint64_t expired_entries() const { return expired_entries_; }
 

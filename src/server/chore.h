@@ -1,6 +1,7 @@
 // What a node does again and again beside its work.
 #pragma once
 
+#include <atomic>
 #include <utility>
 
 #include "base/time.h"
@@ -11,7 +12,8 @@ namespace ringfort::server {
 /// Destroyed after its loop and its pool have stopped.
 class Chore {
  public:
-  /// The task runs on the pool, each time `pause` after it ended before, or up to 50 ms less.
+  /// The task runs on the pool, once in each `pause`, or up to 50 ms less. While it still runs, its
+  /// next turns are left out.
   Chore(Duration pause, env::Loop* loop, env::Executor* pool, env::Task task)
       : pause_(pause), loop_(loop), pool_(pool), task_(std::move(task)) {}
 
@@ -21,11 +23,14 @@ class Chore {
   }
 
  private:
+  // The end of the task does not wake the loop: an idle node wakes once a beat (decision 0096).
   void Later() {
     loop_->RunAt(WithHeartbeatAfter(loop_->Now(), pause_), [this] {
+      Later();
+      if (runs_.exchange(true)) return;
       pool_->Post([this] {
         task_();
-        Start();
+        runs_ = false;
       });
     });
   }
@@ -34,6 +39,7 @@ class Chore {
   env::Loop* const loop_;
   env::Executor* const pool_;
   env::Task task_;
+  std::atomic<bool> runs_{false};
 };
 
 }  // namespace ringfort::server

@@ -31,15 +31,19 @@ class StoreChores {
   static constexpr Duration kReclaimPause = std::chrono::minutes(5);
 
   void Look() {
-    const storage::DiskRoom room = room_;
+    DoShortChores();
+    ReclaimIfDue(room_);
+  }
+
+  void DoShortChores() {
     store_->PaceRemovals();
     store_->FinishDrops();
-    if (room == storage::DiskRoom::kEnough) {
+    if (room_ == storage::DiskRoom::kEnough) {
       if (loop_->Now() >= flush_from_) flush_from_ = loop_->Now() + store_->FlushEarly();
       store_->FitBaseLevels();
       store_->MarkFailedCompactions();
     }
-    ReclaimIfDue(room);
+    short_chores_at_ = loop_->Now();
   }
 
   /// For at most a tenth of the time. On a full disk with each look, and for at most half of it.
@@ -48,7 +52,10 @@ class StoreChores {
     const Duration pause =
         room == storage::DiskRoom::kEnough ? std::max(kReclaimPause, 9 * took_) : took_;
     if (began < ended_ + pause) return;
-    store_->Reclaim(room);
+    // It may take minutes, and what is not flushed must stay bounded [log.replay-bounded].
+    store_->Reclaim(room, [this] {
+      if (loop_->Now() >= short_chores_at_ + kLookPause) DoShortChores();
+    });
     ended_ = loop_->Now();
     took_ = ended_ - began;
   }
@@ -57,6 +64,7 @@ class StoreChores {
   const env::Loop* const loop_;
   std::atomic<storage::DiskRoom> room_{storage::DiskRoom::kEnough};
   MonotonicTime flush_from_ = kNever;
+  MonotonicTime short_chores_at_ = kNever;
   /// Of the last reclaim.
   MonotonicTime ended_ = loop_->Now();
   Duration took_{0};

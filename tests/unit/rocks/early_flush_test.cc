@@ -149,5 +149,32 @@ TEST_F(EarlyFlush, OfAServerWaitsForRoomAndKeepsItsPause) {
   EXPECT_EQ(Flushed(), (Shards{1, 2}));
 }
 
+// [log.replay-bounded]. The run: a reclaim reads all replicas, for minutes, and none is flushed.
+TEST_F(EarlyFlush, OfAServerGoesOnDuringAReclaim) {
+  for (const std::uint32_t shard : {1, 2, 3}) Apply(shard, 200'000 + shard);
+  LoopByHand loop;
+  server::StoreChores chores(store_.get(), &loop, &loop);
+  chores.Start();
+  loop.step = std::chrono::minutes(1);
+  loop.FireAfter(300'000);
+  EXPECT_GE(Flushed().size(), 2U);
+}
+
+TEST(Chore, WakesItsLoopOnlyForItsTurnAndNeverRunsTwiceAtOnce) {
+  LoopByHand loop;
+  LoopByHand pool;
+  int runs = 0;
+  server::Chore chore(std::chrono::seconds(1), &loop, &pool, [&] {
+    if (++runs == 1) loop.FireAfter(1000);
+  });
+  chore.Start();
+  loop.posts = 0;
+  loop.FireAfter(1000);
+  EXPECT_EQ(runs, 1);
+  loop.FireAfter(1000);
+  EXPECT_EQ(runs, 2);
+  EXPECT_EQ(loop.posts, 0);
+}
+
 }  // namespace
 }  // namespace ringfort::rocks

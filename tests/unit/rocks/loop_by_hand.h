@@ -11,8 +11,11 @@ namespace ringfort::rocks {
 /// Runs what is posted at once, and its one timer when the test says so.
 class LoopByHand final : public env::Loop {
  public:
-  void Post(env::Task task) override { task(); }
-  [[nodiscard]] MonotonicTime Now() const override { return now_; }
+  void Post(env::Task task) override {
+    ++posts;
+    task();
+  }
+  [[nodiscard]] MonotonicTime Now() const override { return now_ += step; }
   env::TimerId RunAt(MonotonicTime /*when*/, env::Task task) override {
     timer_ = std::move(task);
     return {};
@@ -23,8 +26,12 @@ class LoopByHand final : public env::Loop {
     std::exchange(timer_, nullptr)();
   }
 
+  int posts = 0;
+  /// So much time passes with each look at the clock.
+  Duration step{0};
+
  private:
-  MonotonicTime now_;
+  mutable MonotonicTime now_;
   env::Task timer_;
 };
 
