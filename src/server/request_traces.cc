@@ -64,8 +64,8 @@ std::vector<proto::TraceStep> StepsOf(const TracedRequest& traced, NodeId self, 
 }
 
 // Drawn once for all that are passed over, since this is on the way of each request.
-bool RequestTraces::PassOver() {
-  if (options_.share <= 0) return true;
+bool RequestTraces::PassOver(MonotonicTime now) {
+  if (options_.share <= 0 || drawn_.CountAt(now) >= kDrawnMax) return true;
   std::atomic<std::uint64_t>& to_pass = to_pass_.own();
   const std::uint64_t left = to_pass.load(std::memory_order_relaxed);
   if (left > 0) to_pass.store(left - 1, std::memory_order_relaxed);
@@ -79,7 +79,7 @@ std::shared_ptr<TracedRequest> RequestTraces::Begin(const proto::Request& reques
   const bool is_asked = context.sampled() && context.trace_id().size() == kTraceIdBytes &&
                         context.parent_id().size() == kSpanIdBytes;
   if (!is_asked) {
-    if (PassOver()) return nullptr;
+    if (PassOver(now)) return nullptr;
     to_pass_.own().store(Draw(options_.share), std::memory_order_relaxed);
     if (drawn_.Add(now) > kDrawnMax) return nullptr;
   }

@@ -52,7 +52,7 @@ class RequestTraces {
   explicit RequestTraces(const Options& options) : options_(options) {}
 
   /// For a request without a trace of its own. False: this thread's next Begin draws one.
-  [[nodiscard]] bool PassOver();
+  [[nodiscard]] bool PassOver(MonotonicTime now);
   /// Null: this request is not traced.
   [[nodiscard]] std::shared_ptr<TracedRequest> Begin(const proto::Request& request,
                                                      const char* kind, MonotonicTime now);

@@ -46,7 +46,7 @@ class Server::Points final : public node::IncomingPoints {
     return server_->ForNode(batch_.Unpack(i), begin_, /*may_trace=*/false);
   }
   std::optional<node::Incoming> UnpackIfTraced(std::size_t i) override {
-    if (server_->traces_->PassOver()) return std::nullopt;
+    if (server_->traces_->PassOver(begin_)) return std::nullopt;
     return server_->ForNode(batch_.Unpack(i), begin_, /*may_trace=*/true);
   }
 

@@ -143,6 +143,7 @@ TEST(RequestTracesTest, AShareOfTheOthersIsDrawnButNotTooMany) {
     if (some.Begin({}, "get", At(1)) != nullptr) ++of_some;
   }
   EXPECT_EQ(of_all, RequestTraces::kDrawnMax);
+  EXPECT_TRUE(all.PassOver(At(1))) << "the others keep the short way of gets and puts";
   EXPECT_GT(of_some, 5U);
   EXPECT_LT(of_some, 99U);
   EXPECT_NE(all.Begin({}, "get", At(1001)), nullptr) << "another second";
