@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <climits>
 
 namespace ringfort {
 
@@ -38,7 +39,12 @@ bool WriteAll(int descriptor, std::string_view bytes) {
 void WriteLastWords(std::string_view text) {
   pollfd ready{STDERR_FILENO, POLLOUT, 0};
   constexpr int kWaitMs = 100;
-  if (::poll(&ready, 1, kWaitMs) > 0) WriteAll(STDERR_FILENO, text);
+  // A pipe that is ready takes so much without waiting.
+  while (!text.empty() && ::poll(&ready, 1, kWaitMs) > 0) {
+    const std::string_view piece = text.substr(0, PIPE_BUF);
+    if (!WriteAll(STDERR_FILENO, piece)) return;
+    text.remove_prefix(piece.size());
+  }
 }
 
 }  // namespace ringfort

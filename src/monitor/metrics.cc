@@ -159,7 +159,7 @@ constexpr std::array kNamed{
     Named{"trace_spans_dropped", "ringfort_trace_spans_dropped_total",
           "Spans that found no room, or no collector."},
     Named{"log_lines_dropped", "ringfort_log_lines_dropped_total",
-          "Lines of the node's own log that nobody read in time."},
+          "Lines of the node's own log that nobody read in time, or that its file did not take."},
 };
 
 /// "peer_3_acknowledged_ms_ago": 3. 0: the name has another shape.

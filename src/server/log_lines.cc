@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -63,29 +64,38 @@ struct LogLines::Queue {
     while (true) {
       changed.wait(lock, [this] { return stopping || !waiting.empty(); });
       if (waiting.empty()) return;
-      std::string lines = std::exchange(waiting, {});
-      if (dropped_unsaid > 0) {
-        const std::string said =
-            std::to_string(dropped_unsaid) + " log lines were dropped: nobody read the log";
-        lines += json_node ? JsonLine(*json_node, google::GLOG_WARNING,
-                                      std::chrono::duration_cast<std::chrono::microseconds>(
-                                          std::chrono::system_clock::now().time_since_epoch()),
-                                      "", said)
-                           : said + "\n";
-        dropped_unsaid = 0;
-      }
+      const std::string lines = std::exchange(waiting, {});
+      const std::uint64_t unsaid = std::exchange(dropped_unsaid, 0);
+      const std::string gap = unsaid > 0 ? GapLine(unsaid) : "";
       writing = true;
       const bool reopens = std::exchange(reopen, false);
+      const bool is_file = !path.empty();
       lock.unlock();
       // One that cannot be opened now is still written to where it is.
       if (const int file = reopens ? OpenLog(path) : -1; file >= 0) {
         ::close(std::exchange(descriptor, file));
       }
-      WriteAll(descriptor, lines);  // Where it fails, whoever read it is gone.
+      const bool is_written = WriteAll(descriptor, lines + gap);
+      // The file's disk may be why the node ends. Without a file, whoever read the log is gone.
+      if (!is_written && is_file) WriteLastWords(lines);
       lock.lock();
+      if (!is_written) {
+        const auto lost = static_cast<std::uint64_t>(std::ranges::count(lines, '\n'));
+        dropped += lost;
+        dropped_unsaid += unsaid + lost;
+      }
       writing = false;
       changed.notify_all();
     }
+  }
+
+  /// With mutex.
+  [[nodiscard]] std::string GapLine(std::uint64_t lines) const {
+    const std::string said = std::to_string(lines) + " log lines were dropped: " +
+                             (path.empty() ? "nobody read the log" : "the file did not take them");
+    const auto now = std::chrono::duration_cast<std::chrono::microseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
+    return json_node ? JsonLine(*json_node, google::GLOG_WARNING, now, "", said) : said + "\n";
   }
 
   /// Of the thread, but before the first line.

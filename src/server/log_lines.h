@@ -14,7 +14,8 @@ namespace ringfort::server {
 
 /// Takes glog's lines from any thread, without waiting, and writes them on a thread of its own.
 /// What does not fit into its bound is dropped and counted, and the count is written once there is
-/// room. One in a process; while it lives, glog itself writes nothing.
+/// room. So is what a file does not take; that goes to standard error. One in a process; while it
+/// lives, glog itself writes nothing.
 class LogLines final : public google::LogSink {
  public:
   /// So much waits for a reader.

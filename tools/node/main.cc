@@ -116,6 +116,8 @@ int Main(int argc, char** argv) {
                      return std::make_unique<dashboard::Dashboard>(std::move(client), local);
                    }});
   if (!server.ok()) {
+    LOG_IF(ERROR, !flags->log_file.empty())
+        << "the node does not start: " << server.status().message();
     LogLines::Flush();
     return Fail(server.status(), 1);
   }

@@ -47,6 +47,10 @@ class LogLinesTest : public testing::Test {
     Await([&] { return (all += Read()).find(text) != std::string::npos; });
     return all;
   }
+  /// Not by LOG: in a program that has not begun glog, that also writes to standard error itself.
+  static void Say(google::LogSink& log, const std::string& line) {
+    log.send(google::GLOG_ERROR, "", "here", 1, google::LogMessageTime(), line.data(), line.size());
+  }
   static void Await(const std::function<bool()>& holds) {
     const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(20);
     do {
@@ -102,6 +106,30 @@ TEST_F(LogLinesTest, GoesToAFileThatMayBeMovedAway) {
   EXPECT_EQ(Read(), "");
   std::remove(path.c_str());
   std::remove((path + ".1").c_str());
+}
+
+// The run: the file lies on the disk that fails, and the node ends without a word.
+TEST_F(LogLinesTest, WhatTheFileDoesNotTakeGoesToStandardErrorAndIsCounted) {
+  LogLines log(ends_[1]);
+  ASSERT_TRUE(log.WriteTo("/dev/full").ok());
+  testing::internal::CaptureStderr();
+  Say(log, "the node stops");
+  Await([&] { return log.dropped() == 1; });
+  EXPECT_THAT(testing::internal::GetCapturedStderr(), EndsWith("] the node stops\n"));
+  EXPECT_EQ(log.dropped(), 1U);
+}
+
+TEST_F(LogLinesTest, AStandardErrorThatNobodyReadsDoesNotHoldUpTheFile) {
+  LogLines log(ends_[1]);
+  ASSERT_TRUE(log.WriteTo("/dev/full").ok());
+  ASSERT_GT(::fcntl(ends_[1], F_SETPIPE_SZ, 4096), 0);
+  const int before = ::dup(STDERR_FILENO);
+  ::dup2(ends_[1], STDERR_FILENO);
+  Say(log, std::string(20'000, 'x'));
+  Await([&] { return log.dropped() == 1; });
+  ::dup2(before, STDERR_FILENO);
+  ::close(before);
+  EXPECT_EQ(log.dropped(), 1U);
 }
 
 TEST_F(LogLinesTest, ProtobufIsSilent) {
