@@ -242,6 +242,14 @@ Status DataDir::EnterCluster(const proto::JoinedCluster& joined) {
 }
 
 bool DataDir::has_peers() const {
+  // The record says how the cluster began. It may have grown or shrunk since.
+  if (identity_.has_map()) {
+    const auto is_only_here = [this](const proto::MapShard& shard) {
+      return shard.replicas_size() == 1 && shard.replicas(0) == identity_.node();
+    };
+    return identity_.map().replicas() > 1 && !is_only_here(identity_.map().meta()) &&
+           std::ranges::none_of(identity_.map().shards(), is_only_here);
+  }
   return !identity_.has_record() ||
          std::min<int>(identity_.record().nodes_size(),
                        static_cast<int>(identity_.record().replicas())) > 1;
@@ -291,11 +299,18 @@ Status DataDir::FinishQuarantine() {
   for (const auto& [store, kind] :
        {std::pair(log_dir(), StoreKind::kLog), std::pair(data_dir(), StoreKind::kData)}) {
     std::error_code error;
-    const bool leads_nowhere =
-        std::filesystem::is_symlink(store, error) && !std::filesystem::exists(store, error);
+    const bool is_link = std::filesystem::is_symlink(store, error);
+    const bool leads_nowhere = is_link && !std::filesystem::exists(store, error);
     const Result<std::string> absent = WhyAbsent(store, kind);
     if (!absent.ok()) return absent.status();
     const bool moved = std::filesystem::exists(QuarantineOf(store), error);
+    // Else the node would be filled again on the disk of its directory, which may be a small one.
+    if (!error && !moved && is_link && absent->empty()) {
+      return Status(Code::kIoError,
+                    store + ": it is to be set aside, and is a link (rename the link to " +
+                        QuarantineOf(store) +
+                        ", and link an empty directory here; then start again)");
+    }
     if (!error && !moved && (absent->empty() || leads_nowhere)) {
       std::filesystem::rename(store, QuarantineOf(store), error);
     }

@@ -44,9 +44,11 @@ Result<MemoryShares> DivideMemory(std::uint64_t total, std::uint64_t cache,
                       " MiB, of --memory_mb=" + std::to_string(total / kMiB) +
                       "; clients need 32 more (raise it, or lower those)");
   }
-  shares.client_bytes = std::clamp((total - taken) / 2, kClientsLeast, 4096 * kMiB);
-  shares.peer_outbox_bytes = std::clamp(total / 32, 4 * kMiB, 64 * kMiB);
-  shares.log_cache_bytes = std::clamp(total / 16, 8 * kMiB, 1024 * kMiB);
+  const std::uint64_t rest = total - taken;
+  shares.client_bytes = std::clamp(rest / 2, kClientsLeast, 4096 * kMiB);
+  // By the rest only where large shares were given.
+  shares.peer_outbox_bytes = std::clamp(std::min(total / 32, rest / 12), 4 * kMiB, 64 * kMiB);
+  shares.log_cache_bytes = std::clamp(std::min(total / 16, rest / 6), 8 * kMiB, 1024 * kMiB);
   return shares;
 }
 

@@ -158,6 +158,10 @@ Status Server::OpenDir(const std::string& cluster_name) {
   // Before anything is written, so that a second start by mistake leaves no trace. The listener
   // takes the port for good, later.
   if (Status status = net::CheckListen(listen_); !status.ok()) return status;
+  if (const Status status = http_listen_.empty() ? Status::Ok() : net::CheckListen(http_listen_);
+      !status.ok()) {
+    return {status.code(), "http_listen: " + status.message()};
+  }
   auto dir = DataDir::Open(flags_.data_dir, flags_.node, cluster_name);
   if (!dir.ok()) return dir.status();
   dir_ = *std::move(dir);

@@ -179,6 +179,11 @@ TEST_F(BadInput, WrongDirectories) {
       ConfigFile("cluster_name: \"test\"\nshards: 4\nnodes { id: 1 address: \"127.0.0.1:" +
                  std::to_string(FreePort()) + "\" }\n");
   ExpectRefused(WordsWith("--config=" + elsewhere), 1, "another process");
+  // The port of the pages is in use: a node that joins would be in the map by then.
+  ExpectRefused({ServerBinary(), "--config=" + elsewhere, "--node=1", "--data_dir=" + second,
+                 "--http_listen=" + cluster_.address(1)},
+                1, "http_listen: ");
+  EXPECT_FALSE(std::filesystem::exists(second));
   EXPECT_EQ(cluster_.Stop(1), 0);
 
   // Another node's, another cluster's.

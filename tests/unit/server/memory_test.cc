@@ -81,6 +81,13 @@ TEST(MemoryShares, TogetherAreLessThanTheWhole) {
   }
 }
 
+TEST(MemoryShares, ALargeCacheMakesTheOthersSmaller) {
+  const MemoryShares shares = DivideMemory(1024 * kMiB, 800 * kMiB, 0).value();
+  EXPECT_LE(shares.cache_bytes + shares.write_buffer_bytes + shares.client_bytes +
+                shares.log_cache_bytes + 4 * shares.peer_outbox_bytes,
+            1024 * kMiB);
+}
+
 // One node with 65,536 shards never came to serve.
 TEST(MemoryShares, MoreShardsThanANodeCanHoldAreRefused) {
   EXPECT_TRUE(CheckShards(8192, 3, 3, 256 * kMiB).ok());

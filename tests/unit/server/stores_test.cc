@@ -311,6 +311,45 @@ TEST_F(StoresTest, TheOnlyCopyIsLeftAsItIs) {
   EXPECT_FALSE(dir_->quarantining());
 }
 
+TEST_F(StoresTest, WhetherACopyIsTheOnlyOneGoesByTheMapOfNow) {
+  const auto has_peers = [this](int nodes_at_first, std::uint32_t nodes_now,
+                                bool meta_is_only_here = false) {
+    OpenDir();
+    proto::Identity identity = dir_->identity();
+    identity.mutable_record()->clear_nodes();
+    for (int i = 0; i < nodes_at_first; ++i) identity.mutable_record()->add_nodes();
+    identity.clear_map();
+    identity.mutable_map()->set_replicas(3);
+    if (meta_is_only_here) identity.mutable_map()->mutable_meta()->add_replicas(1);
+    proto::MapShard* shard = identity.mutable_map()->add_shards();
+    for (std::uint32_t node = 1; node <= nodes_now; ++node) shard->add_replicas(node);
+    EXPECT_TRUE(dir_->Save(identity.SerializeAsString()).ok());
+    OpenDir();
+    return dir_->has_peers();
+  };
+  EXPECT_FALSE(has_peers(3, 1)) << "else --start_empty gives the last copy up";
+  EXPECT_TRUE(has_peers(1, 3)) << "else no damaged node of that cluster is filled again";
+  EXPECT_FALSE(has_peers(1, 3, /*meta_is_only_here=*/true));
+}
+
+// The run: the link is set aside, and the node is filled again on a small disk.
+TEST_F(StoresTest, AStoreOnAnotherDiskDoesNotLeaveThatDisk) {
+  fs::rename(path_ / "data", scratch_ / "large");
+  fs::create_directory_symlink(scratch_ / "large", path_ / "data");
+  DamageLog();
+  OpenDir();
+  EXPECT_THAT(Open().status().message(),
+              HasSubstr("rename the link to " + (path_ / "data.damaged-4").string()));
+
+  fs::rename(path_ / "data", path_ / "data.damaged-4");
+  fs::create_directory(scratch_ / "empty");
+  fs::create_directory_symlink(scratch_ / "empty", path_ / "data");
+  OpenDir();
+  const auto stores = Open();
+  ASSERT_TRUE(stores.ok()) << stores.status().ToString();
+  EXPECT_FALSE(fs::is_empty(scratch_ / "empty"));
+}
+
 // It may be the right one, put in the wrong place.
 TEST_F(StoresTest, AnotherNodesLogIsNotMoved) {
   fs::remove_all(path_ / "log");
