@@ -117,6 +117,14 @@ class ToolsTest(unittest.TestCase):
         with self.Begin("certs", "init", certs, "another") as run:
             self.assertIn("crl.pem is there already", run.communicate()[1])
 
+    def test_a_renewed_certificate_is_revoked_by_its_path(self):
+        certs = self.cluster.home / "renewed-certs"
+        for words in ("init", certs, "other"), ("node", certs, "3"), ("node", certs, "3", f"--out={self.cluster.home}/node-3-new"):
+            self.Ctl("certs", *words)
+        (certs / "node-3").rename(certs / "node-3-new")
+        said = Output([BIN / "ringfortctl", "certs", "revoke", certs, "./node-3-new"], env=self.cluster.env, cwd=self.cluster.home)
+        self.assertIn("revoked ./node-3-new/tls.crt and no other", said)
+
     def test_who_may_not_see_nodes_is_not_told_that_they_are_down(self):
         service = self.cluster.Client("service")
         for command in ["doctor"], ["status"], ["status", "--wait=60s"], ["shards"], ["verify"], ["ring"]:

@@ -50,6 +50,7 @@ TEST(BatchLines, AreRefusedWithAReason) {
         {"{}", "names no change"},
         {R"({"put": "a"})", "has no value"},
         {R"({"put": "a", "delete": "b"})", "more than one"},
+        {R"({"check": "a", "if_version": 3, "check": "b", "if_version": 5})", "twice"},
         {R"({"delete": "a", "if_verson": 3})", "not known"},
         {R"({"delete": "a", "if_version": "3"})", "no whole number"},
         {R"({"delete": "a", "if_present": "true"})", "neither true nor false"},

@@ -11,6 +11,7 @@
 #include "tests/unit/ctl/run_ctl.h"
 #include "tests/unit/ctl/sample_cluster.h"
 #include "tools/cli/errors.h"
+#include "tools/ctl/data/export.h"
 #include "tools/ctl/data/output_file.h"
 #include "tools/ctl/output/json_bytes.h"
 #include "tools/ctl/program.h"
@@ -412,6 +413,35 @@ TEST_F(DataCommands, VerifyHasANodeFilledAnewOnlyWhereNoShardNeedsIt) {
   const std::string both = Ctl({"verify"}).out;
   EXPECT_THAT(both, HasSubstr("shard 2 has no majority that agrees without node 3"));
   EXPECT_THAT(both, HasSubstr("shard 1 has no majority that agrees without node 2"));
+}
+
+TEST_F(DataCommands, VerifyHasNoNodeFilledAnewThatAShardMovesTo) {
+  cluster_->sum_of = [](std::uint32_t node, std::uint32_t shard) {
+    return SumView{200, shard == 1 && node == 3 ? 1U : 7U, 10, 1000, ""};
+  };
+  cluster_->map.shards[2].replicas = {1, 2};
+  cluster_->map.shards[2].moving_to = {1, 3};
+  EXPECT_THAT(Ctl({"verify"}).out, HasSubstr("keep its data directory: shard 2 moves there"));
+}
+
+// The run: node 1 has long been behind. Node 2 has crashed, and its newest entries are in its log
+// alone. Node 1's copy took the place of the last backup.
+TEST(Export, KnowsWhatTheLogOfAnotherCopyHasMore) {
+  survey::Survey survey;
+  survey.shards.resize(1);
+  for (const auto& [node, applied, last] : {std::array{1U, 100U, 100U}, {2U, 50U, 9000U}}) {
+    survey::NodeReport& report = survey.nodes.emplace_back();
+    report.node.id = node;
+    ReplicaView& replica = report.status.emplace().replicas.emplace_back();
+    replica.applied = applied;
+    replica.last = last;
+  }
+  const Copy read = CopiesOf(survey, 0).at(0);
+  EXPECT_EQ(read.node, 1U);
+  EXPECT_EQ(read.stranded, 8900U);
+  EXPECT_EQ(read.stranded_on, 2U);
+  survey.shards[0].primary = 2;
+  EXPECT_EQ(CopiesOf(survey, 0).at(0).stranded, 0U);
 }
 
 TEST_F(DataCommands, VerifyTellsWhatItCouldNotCheck) {

@@ -168,6 +168,8 @@ TEST(OutputFile, WritesToWhereALinkLeads) {
   const std::string path = TempPath("link");
   const std::string real = TempPath("real");
   ASSERT_EQ(::symlink(real.c_str(), path.c_str()), 0);
+  ASSERT_TRUE(OutputFile::Open(path)->Write("a half").ok());
+  EXPECT_FALSE(Exists(real)) << "it would pass for a whole one";
   for (const char* bytes : {"first", "second"}) {  // The link leads nowhere at first.
     WriteTo(path, bytes);
     EXPECT_TRUE(S_ISLNK(ModeOf(path)));

@@ -102,10 +102,11 @@ Status CheckNames(const Json& object, const ChangeKind& kind) {
 }  // namespace
 
 Status AddChange(std::string_view line, Batch* batch) {
-  const Json object = Json::parse(line, nullptr, /*allow_exceptions=*/false);
-  // The parser takes a zero byte for the end.
-  if (!object.is_object() || line.find('\0') != line.npos)
+  const Result<Json> parsed = ParseJson(line);
+  if (!parsed.ok() && line.starts_with('{')) return parsed.status();
+  if (!parsed.ok() || !parsed->is_object())
     return BadChange("is no JSON object, such as {\"put\": \"a\", \"value\": \"1\"}");
+  const Json& object = *parsed;
   const ChangeKind* found = nullptr;
   std::string sort_key;
   for (const ChangeKind& each : kKinds) {

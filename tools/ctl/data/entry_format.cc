@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -88,32 +87,6 @@ Result<Entry> ParseTsv(EntryFormat format, std::string_view line) {
   }
   entry.ttl = ToTtl(*ttl);
   return entry;
-}
-
-/// kInvalidArgument, too, where one object has a field twice: which of the two is meant?
-Result<Json> ParseJson(std::string_view line) {
-  // The parser takes it for the end, and would drop what follows.
-  if (line.find('\0') != line.npos)
-    return Wrong("has a zero byte (one object a line; in a string write \\u0000)");
-  std::set<std::string> names;
-  bool twice = false;
-  const auto see = [&](int depth, Json::parse_event_t event, const Json& parsed) {
-    if (event == Json::parse_event_t::key && depth == 1) {
-      twice = !names.insert(parsed.get<std::string>()).second || twice;
-    }
-    return true;
-  };
-  try {
-    Json json = Json::parse(line, see);
-    if (twice) return Wrong("has a field twice (keep one of them)");
-    return json;
-  } catch (const Json::out_of_range&) {
-    return Wrong("has a number that is out of range (key, sort_key and value are strings)");
-  } catch (const Json::parse_error& error) {
-    // Its text repeats the input, which is the user's.
-    return Wrong("is not JSON from byte " + std::to_string(error.byte) +
-                 " on (one object a line; text is UTF-8, other bytes go under _base64)");
-  }
 }
 
 Result<Entry> ParseJsonLine(std::string_view line) {

@@ -91,30 +91,6 @@ Status ExportAll(Client& client, const Sink& sink) {
   return sink.output->Finish();
 }
 
-struct Copy {
-  std::uint32_t node = 0;
-  std::uint64_t applied = 0;
-  /// Entries of its log that no primary is there to commit. After a start, all since the last
-  /// flush.
-  std::uint64_t stranded = 0;
-};
-
-/// The copies of a shard that answer, the one that has applied the most first.
-std::vector<Copy> CopiesOf(const survey::Survey& survey, std::uint32_t shard) {
-  const bool is_led = survey.shards.at(shard).primary != 0;
-  std::vector<Copy> copies;
-  for (const survey::NodeReport& report : survey.nodes) {
-    if (!report.status) continue;
-    for (const ReplicaView& replica : report.status->replicas) {
-      if (replica.shard != shard) continue;
-      const std::uint64_t unapplied = replica.last - std::min(replica.last, replica.applied);
-      copies.push_back({report.node.id, replica.applied, is_led ? 0 : unapplied});
-    }
-  }
-  std::ranges::stable_sort(copies, std::greater(), &Copy::applied);
-  return copies;
-}
-
 /// Which node each shard was read from, and why others were not, or not whole.
 struct Sources {
   std::map<std::uint32_t, std::vector<std::string>> shards_of;
@@ -150,7 +126,7 @@ Status WriteShard(Client& client, std::uint32_t shard, std::uint32_t shards,
     }
     sources->shards_of[node].push_back(std::to_string(shard));
     if (copy.stranded > 0) {
-      sources->Miss(shard, "node " + std::to_string(node) + " has " +
+      sources->Miss(shard, "node " + std::to_string(copy.stranded_on) + " has " +
                                cli::CountText(copy.stranded) + " more entries in its log");
     }
     return {};
@@ -189,6 +165,28 @@ void SaySources(const Sources& sources, std::ostream& err) {
 }
 
 }  // namespace
+
+std::vector<Copy> CopiesOf(const survey::Survey& survey, std::uint32_t shard) {
+  std::vector<Copy> copies;
+  std::uint64_t last = 0;
+  std::uint32_t last_on = 0;
+  for (const survey::NodeReport& report : survey.nodes) {
+    if (!report.status) continue;
+    for (const ReplicaView& replica : report.status->replicas) {
+      if (replica.shard != shard) continue;
+      copies.push_back({.node = report.node.id, .applied = replica.applied});
+      if (replica.last > last) last_on = report.node.id;
+      last = std::max(last, replica.last);
+    }
+  }
+  std::ranges::stable_sort(copies, std::greater(), &Copy::applied);
+  if (survey.shards.at(shard).primary != 0) return copies;
+  for (Copy& copy : copies) {
+    copy.stranded = last - std::min(last, copy.applied);
+    copy.stranded_on = last_on;
+  }
+  return copies;
+}
 
 int RunExport(const cli::CommandLine& line, Client& client, Terminal& terminal) {
   const std::string path = line.words().empty() ? "-" : line.words()[0];

@@ -5,10 +5,8 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <cstdlib>
 #include <cstring>
 #include <filesystem>
-#include <memory>
 #include <utility>
 
 #include "base/descriptors.h"
@@ -20,11 +18,16 @@ constexpr mode_t kModeBits = 07777;
 /// What earlier exports left that were killed stays: it may be somebody's.
 constexpr int kNamesMax = 100;
 
-/// Where a link leads, if it leads anywhere; else the path.
-std::string Behind(const std::string& path) {
-  const std::unique_ptr<char, decltype(&std::free)> real(::realpath(path.c_str(), nullptr),
-                                                         &std::free);
-  return real != nullptr ? std::string(real.get()) : path;
+/// What a link names, also where nothing is there yet; else the path.
+std::string Behind(std::filesystem::path path) {
+  constexpr int kLinksMax = 40;  // As in Linux.
+  std::error_code no_link;
+  for (int links = 0; links < kLinksMax; ++links) {
+    const std::filesystem::path target = std::filesystem::read_symlink(path, no_link);
+    if (no_link) break;
+    path = path.parent_path() / target;
+  }
+  return path;
 }
 
 /// Else a new name may not outlast a loss of power. False, with errno, where that fails. A
@@ -46,12 +49,10 @@ Result<OutputFile> OutputFile::Open(const std::string& path) {
   if (output.is_standard_output()) return output;
   output.file_ = -1;
   struct stat there{};
-  struct stat link{};
   const bool is_there = ::stat(path.c_str(), &there) == 0;
-  // A link that leads nowhere: what it names is made.
-  const bool dangles = !is_there && ::lstat(path.c_str(), &link) == 0 && S_ISLNK(link.st_mode);
+  if (!is_there && errno == ELOOP) return output.Error("cannot be opened", errno);
   Status status;
-  if (dangles || (is_there && !S_ISREG(there.st_mode))) {
+  if (is_there && !S_ISREG(there.st_mode)) {
     status = output.OpenInPlace();
   } else {
     output.path_ = Behind(path);
@@ -63,7 +64,7 @@ Result<OutputFile> OutputFile::Open(const std::string& path) {
 
 Status OutputFile::OpenInPlace() {
   // A pipe that nobody reads would be waited for without a word.
-  file_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0666);
+  file_ = ::open(path_.c_str(), O_WRONLY | O_CLOEXEC | O_NONBLOCK);
   if (file_ >= 0) return Status::Ok();
   if (errno != ENXIO) return Error("cannot be opened", errno);
   return {Code::kIoError, path_ + " is a pipe that nobody reads (start its reader first)"};

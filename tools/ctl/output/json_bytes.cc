@@ -1,11 +1,45 @@
 #include "tools/ctl/output/json_bytes.h"
 
 #include <optional>
+#include <set>
+#include <utility>
 
 #include "base/text.h"
 #include "tools/ctl/output/bytes_text.h"
 
 namespace ringfort::ctl {
+namespace {
+
+Status BadJson(std::string message) {
+  return {Code::kInvalidArgument, std::move(message)};
+}
+
+}  // namespace
+
+Result<Json> ParseJson(std::string_view line) {
+  // The parser takes it for the end, and would drop what follows.
+  if (line.find('\0') != line.npos)
+    return BadJson("has a zero byte (one object a line; in a string write \\u0000)");
+  std::set<std::string> names;
+  bool twice = false;
+  const auto see = [&](int depth, Json::parse_event_t event, const Json& parsed) {
+    if (event == Json::parse_event_t::key && depth == 1) {
+      twice = !names.insert(parsed.get<std::string>()).second || twice;
+    }
+    return true;
+  };
+  try {
+    Json json = Json::parse(line, see);
+    if (twice) return BadJson("has a field twice (keep one of them)");
+    return json;
+  } catch (const Json::out_of_range&) {
+    return BadJson("has a number that is out of range (keys and values are strings)");
+  } catch (const Json::parse_error& error) {
+    // Its text repeats the input, which is the user's.
+    return BadJson("is not JSON from byte " + std::to_string(error.byte) +
+                   " on (one object a line; text is UTF-8, other bytes go under _base64)");
+  }
+}
 
 void PutBytes(Json* object, const std::string& name, std::string_view bytes) {
   if (IsUtf8(bytes)) {

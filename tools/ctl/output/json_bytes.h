@@ -12,6 +12,10 @@ namespace ringfort::ctl {
 using cli::Json;
 using cli::JsonText;
 
+/// A line of a user. kInvalidArgument, without any of its bytes; also where the object has a field
+/// twice: which of the two is meant?
+Result<Json> ParseJson(std::string_view line);
+
 void PutBytes(Json* object, const std::string& name, std::string_view bytes);
 /// What PutBytes put there. kNotFound when neither name is there; else kInvalidArgument with the
 /// reason.

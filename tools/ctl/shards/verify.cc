@@ -58,6 +58,11 @@ std::string Advice(const survey::Survey& survey, const std::vector<ShardVerdict>
   const std::string name = "node " + std::to_string(node);
   for (const ShardVerdict& verdict : verdicts) {
     const auto& replicas = survey.shards.at(verdict.shard).replicas;
+    // It may vote there already, though it is not among the replicas yet.
+    if (std::ranges::contains(survey.map.shards.at(verdict.shard).moving_to, node)) {
+      return " (keep its data directory: shard " + std::to_string(verdict.shard) +
+             " moves there; verify again afterwards)";
+    }
     const auto others = static_cast<std::size_t>(std::ranges::count_if(
         verdict.equal, [node](std::uint32_t other) { return other != node; }));
     if (2 * others > replicas.size() ||

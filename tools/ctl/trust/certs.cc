@@ -123,16 +123,21 @@ int RunClient(const cli::CommandLine& line, Terminal& terminal) {
 
 int RunRevoke(const cli::CommandLine& line, Terminal& terminal) {
   const std::string& authority = line.words()[0];
-  const std::string beside = authority + "/" + line.words()[1];
-  const Status revoked = tls::Revoke(authority, fs::exists(beside) ? beside : line.words()[1]);
-  if (!revoked.ok()) return Fail(line, terminal, revoked);
+  const std::string& name = line.words()[1];
+  const std::string beside = authority + "/" + name;
+  const bool is_path = name.starts_with("./") || name.starts_with("../");
   std::error_code error;
+  const std::string dir = !is_path && fs::exists(beside, error) ? beside : name;
+  if (const Status revoked = tls::Revoke(authority, dir); !revoked.ok())
+    return Fail(line, terminal, revoked);
   for (const auto& node : fs::directory_iterator(authority, error)) {
     if (!node.path().filename().string().starts_with("node-") || !node.is_directory()) continue;
     const Status copied = CopyRevoked(authority, node.path());
     if (!copied.ok()) return Fail(line, terminal, copied);
   }
-  terminal.out << "revoked. Nodes close its connections within seconds once " << authority << "/"
+  terminal.out << "revoked " << dir << "/" << tls::kCertificateFile
+               << " and no other (if it was renewed, revoke the new one by its directory, too)\n"
+               << "Nodes close its connections within seconds once " << authority << "/"
                << tls::kRevokedFile << " lies in their --tls directories; it does in " << authority
                << "/node-*\n";
   return cli::kDone;
@@ -246,7 +251,9 @@ std::vector<CtlCommand> TrustCommands() {
               {RoleFlag(), out, Days("365")}, RunClient),
       command("certs revoke", "DIR NAME", 2,
               "Takes a certificate back that the authority in DIR has made.",
-              "NAME is its directory, beside the authority or elsewhere.", {}, RunRevoke),
+              "NAME is its directory, beside the authority or elsewhere (./NAME). Only that "
+              "certificate is revoked, not one that has renewed it.",
+              {}, RunRevoke),
       command("certs show", "DIR", 1,
               "Says whose certificate lies in DIR, and until when it is good.", "", {}, RunShow),
       command("token key", "DIR NAME", 2, "Makes a key that signs tokens.", "", {}, RunTokenKey),
