@@ -242,7 +242,7 @@ Status DataDir::EnterCluster(const proto::JoinedCluster& joined) {
 }
 
 bool DataDir::has_peers() const {
-  // The record says how the cluster began. It may have grown or shrunk since.
+  // The record says how the cluster began. It may have shrunk since.
   if (identity_.has_map()) {
     const auto is_only_here = [this](const proto::MapShard& shard) {
       return shard.replicas_size() == 1 && shard.replicas(0) == identity_.node();

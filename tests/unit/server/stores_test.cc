@@ -311,25 +311,25 @@ TEST_F(StoresTest, TheOnlyCopyIsLeftAsItIs) {
   EXPECT_FALSE(dir_->quarantining());
 }
 
+// The run: three nodes have shrunk to one, and --start_empty gives the last copy up.
 TEST_F(StoresTest, WhetherACopyIsTheOnlyOneGoesByTheMapOfNow) {
-  const auto has_peers = [this](int nodes_at_first, std::uint32_t nodes_now,
-                                bool meta_is_only_here = false) {
+  const auto has_peers = [this](std::uint32_t shard_nodes, std::uint32_t meta_nodes) {
     OpenDir();
     proto::Identity identity = dir_->identity();
-    identity.mutable_record()->clear_nodes();
-    for (int i = 0; i < nodes_at_first; ++i) identity.mutable_record()->add_nodes();
     identity.clear_map();
-    identity.mutable_map()->set_replicas(3);
-    if (meta_is_only_here) identity.mutable_map()->mutable_meta()->add_replicas(1);
-    proto::MapShard* shard = identity.mutable_map()->add_shards();
-    for (std::uint32_t node = 1; node <= nodes_now; ++node) shard->add_replicas(node);
+    proto::ClusterMap* map = identity.mutable_map();
+    map->set_replicas(3);
+    proto::MapShard* shard = map->add_shards();
+    for (std::uint32_t node = 1; node <= shard_nodes; ++node) shard->add_replicas(node);
+    for (std::uint32_t node = 1; node <= meta_nodes; ++node)
+      map->mutable_meta()->add_replicas(node);
     EXPECT_TRUE(dir_->Save(identity.SerializeAsString()).ok());
     OpenDir();
     return dir_->has_peers();
   };
-  EXPECT_FALSE(has_peers(3, 1)) << "else --start_empty gives the last copy up";
-  EXPECT_TRUE(has_peers(1, 3)) << "else no damaged node of that cluster is filled again";
-  EXPECT_FALSE(has_peers(1, 3, /*meta_is_only_here=*/true));
+  EXPECT_TRUE(has_peers(3, 3));
+  EXPECT_FALSE(has_peers(1, 3));
+  EXPECT_FALSE(has_peers(3, 1));
 }
 
 // The run: the link is set aside, and the node is filled again on a small disk.
