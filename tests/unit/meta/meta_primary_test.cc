@@ -215,6 +215,18 @@ class MetaPrimaryTest : public testing::Test {
     meta_->OnLeads(std::nullopt);
     meta_->OnLeads(Term(term));
   }
+  /// It has read the map on full disks. Now there is room, and the first page is asked for again.
+  void BeginToReadAgain() {
+    meta_->OnLeads(Term(5));
+    AnswerAll();
+    is_full_ = true;
+    LeadAgain(7);
+    loop_.Pass(1s);
+    AnswerAll();
+    is_full_ = false;
+    loop_.Pass(1s);   // This asks for a session again.
+    Answer(Take(0));  // It is there.
+  }
 
   /// Several pages for every map.
   static constexpr int kPage = 4;
@@ -430,30 +442,14 @@ TEST_F(MetaPrimaryTest, AWriteThatIsCommittedOnceThereIsRoomIsSeen) {
 }
 
 TEST_F(MetaPrimaryTest, NothingIsWrittenBetweenThePagesOfAMapThatIsReadAgain) {
-  meta_->OnLeads(Term(5));
-  AnswerAll();
-  is_full_ = true;
-  LeadAgain(7);
-  loop_.Pass(1s);
-  AnswerAll();
-  is_full_ = false;
-  loop_.Pass(1s);   // This asks for a session again.
-  Answer(Take(0));  // It is there, and the first page is read.
+  BeginToReadAgain();
   Weigh(1, 3);
   AnswerAll();
   EXPECT_EQ(maps_.back(), Stored()->map);
 }
 
 TEST_F(MetaPrimaryTest, NothingIsConfirmedOnceTheMapCouldNotBeReadAgain) {
-  meta_->OnLeads(Term(5));
-  AnswerAll();
-  is_full_ = true;
-  LeadAgain(7);
-  loop_.Pass(1s);
-  AnswerAll();
-  is_full_ = false;
-  loop_.Pass(1s);
-  Answer(Take(0));  // The session. The first page is asked for.
+  BeginToReadAgain();
   Weigh(1, 1);
   Weigh(1, 3);
   Take(0).reply(Error({Code::kDeadlineExceeded, "late"}));
