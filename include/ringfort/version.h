@@ -3,6 +3,6 @@
 
 namespace ringfort {
 
-inline constexpr char kVersion[] = "0.11.2";
+inline constexpr char kVersion[] = "0.11.3";
 
 }  // namespace ringfort

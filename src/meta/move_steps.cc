@@ -141,21 +141,29 @@ std::string MoveSteps::Hindrance(ShardId shard, const LastShardReport& news, Nod
   const bool has_room =
       learner != nullptr
           ? learner->caught_up || there.room != storage::DiskRoom::kExhausted
-          : there.room == storage::DiskRoom::kEnough && there.disk_free_bytes >= needed;
+          : there.room == storage::DiskRoom::kEnough && there.disk_spare_bytes >= needed;
   return has_room ? "" : NoRoom(news, node);
 }
 
 // A snapshot that has filled the disk is given up, and its files go. The next one finds no room.
+// Nor is one taken that would eat of the reserve, though the disk is not full.
 bool MoveSteps::WaitsForRoom(const LastShardReport& news, NodeId node) const {
   const FollowerReport* learner = news.Find(node);
-  return learner != nullptr && !learner->caught_up && learner->sent_bytes == 0 &&
-         reports_.Of(node)->room != storage::DiskRoom::kEnough;
+  if (learner == nullptr || learner->caught_up || learner->sent_bytes > 0) return false;
+  const LastNodeReport& there = *reports_.Of(node);
+  return there.room != storage::DiskRoom::kEnough || there.disk_spare_bytes < learner->total_bytes;
 }
 
 std::string MoveSteps::NoRoom(const LastShardReport& news, NodeId node) const {
-  return "the disk of " + Name(node) + " has " + Mebibytes(reports_.Of(node)->disk_free_bytes) +
-         " free, the move needs " + Mebibytes(news.data_bytes + options_.reserve_bytes) +
-         " (free space there, or raise the others' weights)";
+  const LastNodeReport& there = *reports_.Of(node);
+  const std::string what_to_do = " (free space there, or raise the others' weights)";
+  if (there.room != storage::DiskRoom::kEnough) {
+    return "the disk of " + Name(node) + " is full, with " + Mebibytes(there.disk_free_bytes) +
+           " free" + what_to_do;
+  }
+  return "the disk of " + Name(node) + " has " + Mebibytes(there.disk_spare_bytes) +
+         " free beyond its reserve, the move needs " +
+         Mebibytes(news.data_bytes + options_.reserve_bytes) + what_to_do;
 }
 
 bool MoveSteps::IsHindered(ShardId shard, const LastShardReport& news, NodeId node,

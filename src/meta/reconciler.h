@@ -22,8 +22,8 @@ struct ReconcilerOptions {
   Duration repair_after = std::chrono::minutes(5);
   /// Moves that fill a node, and moves that a node's primaries feed, at the same time.
   std::size_t moves_per_node = 2;
-  /// What a disk must have free beyond the replica that it is to receive. (What it keeps back is
-  /// its node's own matter: storage::DiskRoom.)
+  /// What a disk must have to spare beyond the replica that it is to receive. What its node keeps
+  /// back [node.disk-reserve] is not to spare.
   std::uint64_t reserve_bytes = std::uint64_t{128} << 20;
   /// A node leads again once its process is up for so long.
   Duration settled_after = std::chrono::seconds(3);

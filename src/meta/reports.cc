@@ -65,6 +65,8 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   node.data_bytes = report.data_bytes();
   node.load_ns = report.has_load_ns() ? std::optional(report.load_ns()) : std::nullopt;
   node.disk_free_bytes = report.disk_free_bytes();
+  node.disk_spare_bytes =
+      report.has_disk_spare_bytes() ? report.disk_spare_bytes() : report.disk_free_bytes();
   node.room = static_cast<storage::DiskRoom>(
       std::min(report.disk_room(), static_cast<std::uint32_t>(storage::DiskRoom::kExhausted)));
   node.shutting_down = report.shutting_down();

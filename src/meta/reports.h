@@ -37,6 +37,8 @@ struct LastNodeReport {
   /// Nanoseconds a second, of all its replicas; empty: its release does not say.
   std::optional<std::uint64_t> load_ns;
   std::uint64_t disk_free_bytes = 0;
+  /// What new copies may take.
+  std::uint64_t disk_spare_bytes = 0;
   storage::DiskRoom room = storage::DiskRoom::kEnough;
   bool shutting_down = false;
   bool ready = false;
@@ -71,6 +73,7 @@ struct FollowerReport {
   NodeId node;
   bool caught_up = false;
   std::uint64_t sent_bytes = 0;
+  /// Of the snapshot that it still needs; roughly while none is under way.
   std::uint64_t total_bytes = 0;
 };
 

@@ -140,6 +140,9 @@ void MetaContact::Complete(proto::NodeReport* report) {
   report->set_map_version(node_.map->Get()->version.value());
   report->set_disk_room(static_cast<std::uint32_t>(node_.disk->room()));
   report->set_disk_free_bytes(node_.disk->free_bytes());
+  if (const std::uint64_t spare = node_.disk->spare_bytes(); spare != report->disk_free_bytes()) {
+    report->set_disk_spare_bytes(spare);
+  }
   const Duration unheard_for = std::max(kUnheardMin, 3 * node_.liveness->interval());
   for (const NodeId peer : node_.liveness->UnheardPeers(unheard_for, control()->Now())) {
     report->add_unheard_peers(peer.value());

@@ -65,8 +65,10 @@ ClusterId Node::cluster_id() const {
   return known == nullptr ? ClusterId() : known->cluster_id;
 }
 
-void Node::SetRoom(storage::DiskRoom room, std::uint64_t free_bytes, std::uint64_t reserve_bytes) {
-  const std::string line = disk_.Set(room, free_bytes, reserve_bytes);
+void Node::SetRoom(storage::DiskRoom room, std::uint64_t free_bytes, std::uint64_t reserve_bytes,
+                   std::optional<std::uint64_t> spare_bytes) {
+  const std::string line =
+      disk_.Set(room, free_bytes, reserve_bytes, spare_bytes.value_or(free_bytes));
   if (!line.empty()) services_.log_line(line);
 }
 

@@ -75,8 +75,9 @@ class Node final : public env::TransportEvents, private MapLink::Owner, private 
   void Leave(Duration timeout, std::function<void()> done);
 
   /// The room on this node's disks: what it refuses, and tells the others, follows from it.
-  /// Thread-safe.
-  void SetRoom(storage::DiskRoom room, std::uint64_t free_bytes, std::uint64_t reserve_bytes = 0);
+  /// `spare_bytes` is what new copies may take; none: all that is free. Thread-safe.
+  void SetRoom(storage::DiskRoom room, std::uint64_t free_bytes, std::uint64_t reserve_bytes = 0,
+               std::optional<std::uint64_t> spare_bytes = std::nullopt);
 
   /// What this node says of itself. Thread-safe.
   [[nodiscard]] env::PeerIdentity self() const { return self_; }

@@ -13,7 +13,9 @@ namespace ringfort::node {
 class OwnDisk {
  public:
   /// Returns a line for the operator where something has changed for clients, else nothing.
-  std::string Set(storage::DiskRoom room, std::uint64_t free_bytes, std::uint64_t reserve_bytes) {
+  std::string Set(storage::DiskRoom room, std::uint64_t free_bytes, std::uint64_t reserve_bytes,
+                  std::uint64_t spare_bytes) {
+    spare_bytes_ = spare_bytes;
     free_bytes_ = free_bytes;
     reserve_bytes_ = reserve_bytes;
     if (room_.exchange(room) == room) return "";
@@ -31,11 +33,14 @@ class OwnDisk {
   [[nodiscard]] std::uint64_t free_bytes() const { return free_bytes_; }
   /// With less than this free, puts are refused.
   [[nodiscard]] std::uint64_t reserve_bytes() const { return reserve_bytes_; }
+  /// What new copies may take. It is of the data's disk, which need not be the fullest.
+  [[nodiscard]] std::uint64_t spare_bytes() const { return spare_bytes_; }
 
  private:
   std::atomic<storage::DiskRoom> room_{storage::DiskRoom::kEnough};
   std::atomic<std::uint64_t> free_bytes_{0};
   std::atomic<std::uint64_t> reserve_bytes_{0};
+  std::atomic<std::uint64_t> spare_bytes_{0};
 };
 
 }  // namespace ringfort::node

@@ -181,9 +181,13 @@ void Replica::FillReport(proto::LedReport* report, MonotonicTime now) {
     const bool close = IsClose(progress, raft_.log());
     follower->set_caught_up(IsWhole(id) && (votes ? close : progress.rounds.caught_up()));
     const auto sender = senders_.find(id);
-    if (sender == senders_.end()) continue;
-    follower->set_sent_bytes(sender->second->sent_bytes());
-    follower->set_total_bytes(sender->second->total_bytes());
+    if (sender != senders_.end()) {
+      follower->set_sent_bytes(sender->second->sent_bytes());
+      follower->set_total_bytes(sender->second->total_bytes());
+    }
+    if (follower->total_bytes() == 0 && progress.state == raft::Progress::State::kSnapshot) {
+      follower->set_total_bytes(report->data_bytes());
+    }
   }
 }
 

@@ -56,9 +56,7 @@ Result<std::unique_ptr<storage::Import>> RocksStore::BeginImport(
 }
 
 std::uint64_t RocksStore::SpareBytes() const {
-  const storage::DiskSpace space = Space();
-  return space.free_bytes -
-         std::min(space.free_bytes, storage::ReserveOf(space, options_.disk_reserve_bytes));
+  return storage::SpareOf(Space(), options_.disk_reserve_bytes);
 }
 
 Status RocksStore::CheckNotThere(Name name) const {

@@ -46,7 +46,7 @@ void DiskWatch::Look() {
       std::max_element(disks_.begin(), disks_.end(), [](const Disk& a, const Disk& b) {
         return std::pair(a.room(), b.space.free_bytes) < std::pair(b.room(), a.space.free_bytes);
       });
-  tell_(worst->room(), worst->space);
+  tell_(worst->room(), worst->space, disks_.back().space);
 }
 
 void DiskWatch::JudgeInodes(const storage::DiskSpace& inodes, Disk* disk) {

@@ -16,10 +16,11 @@ namespace ringfort::server {
 /// Destroyed after its loop and its pool have stopped.
 class DiskWatch {
  public:
-  /// Called on the pool after each look, with the worst of the disks.
-  using Tell = std::function<void(storage::DiskRoom room, const storage::DiskSpace& space)>;
+  /// Called on the pool after each look, with the worst of the disks, and with the data's.
+  using Tell = std::function<void(storage::DiskRoom room, const storage::DiskSpace& worst,
+                                  const storage::DiskSpace& of_data)>;
 
-  /// `dirs` may lie on different file systems.
+  /// `dirs` may lie on different file systems. The last one holds the data.
   DiskWatch(std::vector<std::string> dirs, std::uint64_t reserve_bytes, env::Loop* loop,
             env::Executor* pool, Tell tell);
 

@@ -157,10 +157,11 @@ Status Server::OpenNode(ring::ClusterConfig config) {
   disk_watch_ = std::make_unique<DiskWatch>(
       std::vector<std::string>{flags_.data_dir, dir_->log_dir(), dir_->data_dir()},
       flags_.disk_reserve_bytes, loops.front(), log_pool_.get(),
-      [this](storage::DiskRoom room, const storage::DiskSpace& space) {
+      [this](storage::DiskRoom room, const storage::DiskSpace& worst,
+             const storage::DiskSpace& of_data) {
         store_chores_->SetRoom(room);
-        node_->SetRoom(room, space.free_bytes,
-                       storage::ReserveOf(space, flags_.disk_reserve_bytes));
+        node_->SetRoom(room, worst.free_bytes, storage::ReserveOf(worst, flags_.disk_reserve_bytes),
+                       storage::SpareOf(of_data, flags_.disk_reserve_bytes));
       });
   net::ListenerHooks hooks;
   hooks.identity = identity;

@@ -8,6 +8,10 @@ std::uint64_t ReserveOf(const DiskSpace& space, std::uint64_t wanted_bytes) {
   return std::min(wanted_bytes, space.total_bytes / 10);
 }
 
+std::uint64_t SpareOf(const DiskSpace& space, std::uint64_t wanted_bytes) {
+  return space.free_bytes - std::min(space.free_bytes, ReserveOf(space, wanted_bytes));
+}
+
 DiskRoom JudgeRoom(const DiskSpace& space, std::uint64_t wanted_bytes, DiskRoom before) {
   const std::uint64_t reserve = ReserveOf(space, wanted_bytes);
   const auto below = [&](std::uint64_t limit, DiskRoom state) {

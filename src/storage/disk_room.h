@@ -27,6 +27,9 @@ struct DiskSpace {
 /// a tenth of it.
 std::uint64_t ReserveOf(const DiskSpace& space, std::uint64_t wanted_bytes);
 
+/// What is free beyond that reserve.
+std::uint64_t SpareOf(const DiskSpace& space, std::uint64_t wanted_bytes);
+
 /// Full below the reserve, exhausted below half of it. A state that was worse `before` ends only
 /// with a quarter more room than where it began, so that it does not come and go with every write.
 DiskRoom JudgeRoom(const DiskSpace& space, std::uint64_t wanted_bytes, DiskRoom before);

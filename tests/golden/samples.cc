@@ -1103,6 +1103,14 @@ std::vector<Sample> LogWait() {
   return samples;
 }
 
+std::vector<Sample> SpareRoom() {
+  std::vector<Sample> samples;
+  proto::PeerMessage peer;
+  peer.mutable_node_report()->set_disk_spare_bytes(700);
+  Add(&samples, "peer/node_report/spare_room", peer);
+  return samples;
+}
+
 /// The first two are as old as the log.
 std::vector<Sample> Notes() {
   std::vector<Sample> samples;
@@ -1139,7 +1147,8 @@ std::vector<Release> Releases() {
           {"0.10.0", SessionGrace()},
           {"0.11.0", BadDisks()},
           {"0.11.1", LogWait()},
-          {"0.11.2", Notes()}};
+          {"0.11.2", Notes()},
+          {"0.11.3", SpareRoom()}};
 }
 
 std::vector<Sample> LevelOne() {

@@ -55,15 +55,17 @@ class FullDisk : public testing::Test {
     cluster_->AddFlags({"--write_buffer_mb=8", "--log_segment_mb=" + std::to_string(log_mb / 8),
                         "--log_mb=" + std::to_string(log_mb)});
     for (std::uint32_t node = 1; node <= small; ++node) {
-      const auto dir = cluster_->data_dir(node);
-      std::filesystem::create_directory(dir);
-      ASSERT_EQ(::mount("tmpfs", dir.c_str(), "tmpfs", 0, kMount), 0) << std::strerror(errno);
-      mounted_.push_back(dir);
+      MountSmallDisk(cluster_->data_dir(node));
     }
     cluster_->StartAll();
     client_ = std::make_unique<Client>(cluster_->Connect(seconds(20)));
     ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_->CaughtUp(*client_); }));
     for (int i = 0; i < 64; ++i) ASSERT_TRUE(client_->Put(KeyOf(i), "before").ok());
+  }
+  void MountSmallDisk(const std::filesystem::path& dir) {
+    std::filesystem::create_directories(dir);
+    ASSERT_EQ(::mount("tmpfs", dir.c_str(), "tmpfs", 0, kMount), 0) << std::strerror(errno);
+    mounted_.push_back(dir);
   }
   void SetUp() override {
     if (!why_not_->empty()) GTEST_SKIP() << *why_not_;
@@ -404,6 +406,28 @@ TEST_F(FullDisk, OfAMajorityToTheLastByteTheMetaGroupAnswers) {
   }
   for (const std::uint32_t node : {1U, 2U}) Empty(node);
   EXPECT_TRUE(Eventually(seconds(30), [&] { return AllPutsWork(); }));
+}
+
+// The run: the log's free bytes stood for the node's, and no shard ever moved there.
+TEST_F(FullDisk, ASmallDiskForTheLogKeepsNoShardAway) {
+  StartCluster(3, 0);
+  ASSERT_TRUE(client_->Rebalance(RebalanceAction::kPause).ok());
+  cluster_->StartJoining(4);
+  ASSERT_TRUE(Eventually(seconds(30), [&] {
+    return client_->Map().ok() && client_->NodeStatus(4).ok();
+  })) << cluster_->Output(4);
+  ASSERT_EQ(cluster_->Stop(4), 0);
+  const auto log = cluster_->data_dir(4) / "log";
+  const auto before = cluster_->data_dir(4).parent_path() / "log-before";
+  std::filesystem::rename(log, before);
+  MountSmallDisk(log);
+  std::filesystem::copy(before, log, std::filesystem::copy_options::recursive);
+  cluster_->Start(4);
+  ASSERT_TRUE(client_->Rebalance(RebalanceAction::kResume).ok());
+  EXPECT_TRUE(Eventually(seconds(60), [&] {
+    const auto status = client_->NodeStatus(4);
+    return status.ok() && !status->replicas.empty();
+  })) << cluster_->Output(4);
 }
 
 // The others go on, with far more than its disk could take, and it catches up later.

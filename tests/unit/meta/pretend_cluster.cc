@@ -107,6 +107,7 @@ void PretendCluster::Report(NodeId id) {
   report.set_log_stalled_ms(node.log_stalled_ms);
   for (const std::uint32_t mean : node.log_sync_ms) report.add_log_sync_us(1000 * mean);
   report.set_disk_free_bytes(std::uint64_t{1} << 40);
+  if (node.spare_bytes) report.set_disk_spare_bytes(*node.spare_bytes);
   report.set_replicas(ReplicasOn(id) + node.stale_replicas);
   report.set_disk_room(static_cast<std::uint32_t>(node.room));
   for (const ShardId shard : node.voids) report.add_void_shards(shard.value());
@@ -116,6 +117,7 @@ void PretendCluster::Report(NodeId id) {
     proto::LedReport* led = report.add_led();
     led->set_shard(i);
     led->set_term(1);
+    led->set_data_bytes(shard_bytes);
     led->set_changing(!shard.committed);
     wire::EncodeMembers(shard.members, led->mutable_members());
     raft::ForEachMember(shard.members, [&](const raft::Member& member) {
@@ -123,6 +125,8 @@ void PretendCluster::Report(NodeId id) {
       proto::FollowerReport* follower = led->add_followers();
       follower->set_node(member.node.value());
       follower->set_caught_up(nodes.at(member.node).alive && shard.caught_up.contains(member.id));
+      if (!follower->caught_up() && !nodes.at(member.node).has_its_snapshots)
+        follower->set_total_bytes(shard_bytes);
     });
   }
   const env::PeerIdentity process{id, node.incarnation, BootNumber(node.boot)};

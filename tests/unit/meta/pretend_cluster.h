@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -32,9 +33,13 @@ class PretendCluster {
     std::set<ShardId> voids = {};
     /// Its learners do not catch up.
     bool is_filled_slowly = false;
+    /// Its learners lack only entries of the log.
+    bool has_its_snapshots = false;
     /// It reports, and its replicas answer nobody: as where its log hangs.
     bool is_mute = false;
     std::uint32_t log_stalled_ms = 0;
+    /// None: a tebibyte, as is free.
+    std::optional<std::uint64_t> spare_bytes = {};
     /// By the second, the newest first.
     std::vector<std::uint32_t> log_sync_ms = {};
   };
@@ -84,6 +89,8 @@ class PretendCluster {
   Steps last;
   /// Orders are lost, late and doubled.
   bool bad_links = false;
+  /// The data of each shard.
+  std::uint64_t shard_bytes = 0;
   std::vector<std::string> events;
   /// What must not be.
   std::vector<std::string> wrong;

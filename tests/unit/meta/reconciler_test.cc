@@ -498,10 +498,12 @@ TEST_F(ReconcilerTest, ShardsWithoutAMajorityHoldUpNoDrain) {
   ExpectNothingWrong(cluster);
 }
 
-// [member.moves-go-on]
+// [member.moves-go-on]. A disk that is not full may still have too little room for a shard.
 TEST_F(ReconcilerTest, AMoveToAFullDiskHoldsUpNoOtherRepair) {
-  for (const storage::DiskRoom room : {storage::DiskRoom::kFull, storage::DiskRoom::kExhausted}) {
+  using enum storage::DiskRoom;
+  for (const storage::DiskRoom room : {kEnough, kFull, kExhausted}) {
     PretendCluster cluster(6, 64, 3, 1);
+    cluster.shard_bytes = 2'000'000'000;
     cluster.options.moves_per_node = 1;
     const NodeId filled(6);
     cluster.nodes[filled].is_filled_slowly = true;
@@ -512,6 +514,7 @@ TEST_F(ReconcilerTest, AMoveToAFullDiskHoldsUpNoOtherRepair) {
       cluster.Step();
     }
     cluster.nodes[filled].room = room;
+    if (room == kEnough) cluster.nodes[filled].spare_bytes = cluster.shard_bytes - 1;
     Run(&cluster, std::chrono::seconds(120));
     for (const auto& [shard, move] : cluster.state.map.moves) {
       EXPECT_TRUE(Contains(Without(move.to, cluster.state.map.PlaceOf(shard)), filled))
@@ -523,6 +526,24 @@ TEST_F(ReconcilerTest, AMoveToAFullDiskHoldsUpNoOtherRepair) {
     }
     ExpectNothingWrong(cluster);
   }
+}
+
+// Its own snapshot has taken the room.
+TEST_F(ReconcilerTest, ALearnerThatLacksOnlyEntriesWaitsForNoRoom) {
+  PretendCluster cluster(3, 16, 3, 1);
+  cluster.shard_bytes = 2'000'000'000;
+  PretendCluster::Node& fourth = cluster.nodes[cluster.Join()];
+  fourth.is_filled_slowly = fourth.has_its_snapshots = true;
+  Run(&cluster, std::chrono::seconds(10));
+  fourth.spare_bytes = cluster.shard_bytes / 2;
+  Run(&cluster, std::chrono::seconds(2));
+  int copying = 0;
+  for (const auto& [shard, move] : cluster.last.moves) {
+    if (move.stage != "copying") continue;
+    ++copying;
+    EXPECT_EQ(move.stuck, "");
+  }
+  EXPECT_GT(copying, 0);
 }
 
 // [member.replace-lost]. The moves of all such shards counted as begun: they were neither paused
