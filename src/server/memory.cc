@@ -4,6 +4,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "ring/shares.h"
 #include "server/control_group.h"
 
 namespace ringfort::server {
@@ -52,19 +53,22 @@ Result<MemoryShares> DivideMemory(std::uint64_t total, std::uint64_t cache,
   return shares;
 }
 
-Status CheckShards(std::uint32_t shards, std::uint32_t replicas, std::size_t nodes,
+Status CheckShards(const ring::ClusterConfig& config, NodeId self,
                    std::uint64_t write_buffer_bytes) {
   // RocksDB takes minutes to make more maps, and at each start to open them.
   constexpr std::uint64_t kReplicasMax = 16384;
   // Of a memtable with a few entries.
   constexpr std::uint64_t kReplicaBytes = std::uint64_t{10} << 10;
-  const std::uint64_t own =
-      std::uint64_t{shards} * std::min<std::uint64_t>(replicas, nodes) / nodes;
+  const auto copies = std::min(config.replicas, static_cast<std::uint32_t>(config.nodes.size()));
+  const auto place =
+      std::ranges::find(config.nodes, self, &ring::NodeInfo::id) - config.nodes.begin();
+  const std::uint64_t own = ring::ComputeShares(config.nodes, config.shards, copies)
+                                .replicas.at(static_cast<std::size_t>(place));
   const std::uint64_t most = std::min(kReplicasMax, write_buffer_bytes / kReplicaBytes);
   if (own <= most) return Status::Ok();
   return {Code::kInvalidArgument,
-          std::to_string(shards) + " shards make " + std::to_string(own) +
-              " replicas on each node, and this one can hold " + std::to_string(most) +
+          std::to_string(config.shards) + " shards make " + std::to_string(own) +
+              " replicas on this node, and it can hold " + std::to_string(most) +
               (most < kReplicasMax ? " (give fewer shards, more nodes, or more --write_buffer_mb)"
                                    : " (give fewer shards, or more nodes)")};
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "ring/cluster_config.h"
 #include "ringfort/status.h"
 
 namespace ringfort::server {
@@ -33,9 +34,9 @@ struct MemoryShares {
 Result<MemoryShares> DivideMemory(std::uint64_t total, std::uint64_t cache,
                                   std::uint64_t write_buffers);
 
-/// Whether a node with such memtables can hold its share of a new cluster's replicas.
-/// kInvalidArgument: how many it can.
-Status CheckShards(std::uint32_t shards, std::uint32_t replicas, std::size_t nodes,
+/// Whether a node with such memtables can hold its share of a new cluster's replicas, as weights
+/// and zones make it. `self` is in the config. kInvalidArgument: how many it can.
+Status CheckShards(const ring::ClusterConfig& config, NodeId self,
                    std::uint64_t write_buffer_bytes);
 
 }  // namespace ringfort::server

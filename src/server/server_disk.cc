@@ -59,8 +59,7 @@ Result<ring::ClusterConfig> Server::OpenAsConfigured() {
                                               " has no such node (give one of its ids)");
   }
   if (std::error_code unknown; !std::filesystem::exists(flags_.data_dir + "/identity", unknown)) {
-    const Status shards = CheckShards(config->shards, config->replicas, config->nodes.size(),
-                                      flags_.memory.write_buffer_bytes);
+    const Status shards = CheckShards(*config, flags_.node, flags_.memory.write_buffer_bytes);
     if (!shards.ok()) return shards;
   }
   const auto listen = config->listens.find(flags_.node);

@@ -88,14 +88,37 @@ TEST(MemoryShares, ALargeCacheMakesTheOthersSmaller) {
             1024 * kMiB);
 }
 
+/// Three copies; each node is a zone.
+ring::ClusterConfig ConfigOf(std::uint32_t shards, std::uint32_t nodes) {
+  ring::ClusterConfig config;
+  config.shards = shards;
+  config.replicas = 3;
+  for (std::uint32_t id = 1; id <= nodes; ++id) {
+    config.nodes.push_back(
+        {.id = NodeId(id), .address = "", .zone = std::to_string(id), .weight = 10});
+  }
+  return config;
+}
+
 // One node with 65,536 shards never came to serve.
 TEST(MemoryShares, MoreShardsThanANodeCanHoldAreRefused) {
-  EXPECT_TRUE(CheckShards(8192, 3, 3, 256 * kMiB).ok());
-  EXPECT_TRUE(CheckShards(65536, 3, 100, 256 * kMiB).ok());
-  EXPECT_THAT(CheckShards(65536, 3, 1, 256 * kMiB).message(),
-              testing::HasSubstr("make 65536 replicas on each node, and this one can hold 16384"));
-  EXPECT_THAT(CheckShards(8192, 3, 3, 8 * kMiB).message(),
+  EXPECT_TRUE(CheckShards(ConfigOf(8192, 3), NodeId(1), 256 * kMiB).ok());
+  EXPECT_TRUE(CheckShards(ConfigOf(65536, 100), NodeId(1), 256 * kMiB).ok());
+  EXPECT_THAT(CheckShards(ConfigOf(65536, 1), NodeId(1), 256 * kMiB).message(),
+              testing::HasSubstr("make 65536 replicas on this node, and it can hold 16384"));
+  EXPECT_THAT(CheckShards(ConfigOf(8192, 3), NodeId(1), 8 * kMiB).message(),
               testing::HasSubstr("more --write_buffer_mb"));
+}
+
+TEST(MemoryShares, ANodesShardsAreCountedByWeightAndZone) {
+  ring::ClusterConfig light = ConfigOf(4096, 4);
+  light.nodes[3].weight = 1;
+  EXPECT_TRUE(CheckShards(light, NodeId(4), 8 * kMiB).ok());
+  EXPECT_FALSE(CheckShards(light, NodeId(1), 8 * kMiB).ok());
+  ring::ClusterConfig lone = ConfigOf(65536, 13);
+  for (std::size_t i = 1; i < 13; ++i) lone.nodes[i].zone = i <= 6 ? "a" : "b";
+  EXPECT_FALSE(CheckShards(lone, NodeId(1), 256 * kMiB).ok()) << "its zone has a copy of each";
+  EXPECT_TRUE(CheckShards(lone, NodeId(2), 256 * kMiB).ok());
 }
 
 TEST(MemoryShares, WhatIsGivenHoldsAndLeavesRoomForClients) {
