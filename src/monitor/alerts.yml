@@ -13,7 +13,7 @@ groups:
         for: 30s
         annotations:
           summary: "{{ $value }} shards on {{ $labels.instance }} have no primary"
-          runbook: "Reads and writes of these shards wait. ringfortctl doctor says which nodes they lack."
+          runbook: "Reads and writes of these shards wait; for the meta group, repairs and changes of the cluster do. ringfortctl doctor says which nodes they lack."
       - alert: RingfortCommitStuck
         expr: ringfort_commit_wait_seconds > 5
         for: 10s

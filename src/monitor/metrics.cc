@@ -221,7 +221,8 @@ std::uint64_t UnappliedOf(const proto::ReplicaStatus& replica) {
 
 constexpr std::array<const char*, 4> kRoles{"follower", "candidate", "primary", "learner"};
 
-/// Sums over all replicas of data: one figure each, however many shards there are.
+/// Sums over all replicas of data: one figure each, however many shards there are. The meta group's
+/// replica counts where it is in trouble: no repair goes on without that group.
 void AddReplicas(const proto::NodeStatus& status, Families* out) {
   std::array<std::uint64_t, kRoles.size()> roles{};
   std::uint64_t damaged = 0;
@@ -232,14 +233,18 @@ void AddReplicas(const proto::NodeStatus& status, Families* out) {
   std::uint64_t waits_ms = 0;
   std::uint64_t sessions = 0;
   std::uint64_t bytes = 0;
-  for (const proto::ReplicaStatus& replica : status.replicas()) {
-    ++roles[std::min<std::size_t>(replica.role(), roles.size() - 1)];
+  const auto add_troubles = [&](const proto::ReplicaStatus& replica) {
     damaged += replica.damage().empty() ? 0 : 1;
     suspect += replica.suspect() ? 1 : 0;
     leaderless += LacksPrimary(replica) ? 1 : 0;
+    waits_ms = std::max(waits_ms, replica.commit_waits_ms());
+  };
+  if (status.has_meta_replica()) add_troubles(status.meta_replica());
+  for (const proto::ReplicaStatus& replica : status.replicas()) {
+    ++roles[std::min<std::size_t>(replica.role(), roles.size() - 1)];
+    add_troubles(replica);
     lag = std::max(lag, LagOf(replica));
     unapplied += UnappliedOf(replica);
-    waits_ms = std::max(waits_ms, replica.commit_waits_ms());
     sessions += replica.sessions();
     bytes += replica.data_bytes();
   }

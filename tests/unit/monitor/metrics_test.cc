@@ -197,6 +197,16 @@ TEST(Metrics, AreSummedUpOverReplicas) {
   EXPECT_TRUE(HasLine(text, R"(ringfort_memory_bytes{owner="peers"} 1)"));
 }
 
+// The run: the meta group has lost its majority, every shard serves, and no alert fires.
+TEST(Metrics, ShowTheTroublesOfTheMetaGroup) {
+  proto::NodeStatus status;
+  status.mutable_meta_replica()->set_damage("a bad block");
+  const std::string text = MetricsText(status, {}, /*by_shard=*/false);
+  EXPECT_TRUE(HasLine(text, "ringfort_replicas_damaged 1"));
+  EXPECT_TRUE(HasLine(text, "ringfort_replicas_without_primary 1"));
+  EXPECT_TRUE(HasLine(text, R"(ringfort_replicas{role="follower"} 0)"));
+}
+
 TEST(Metrics, APrimaryWithoutAMajorityIsNone) {
   proto::ReplicaStatus replica;
   EXPECT_TRUE(LacksPrimary(replica));
