@@ -82,6 +82,8 @@ Status StateMachine::Change(LogIndex index, const wire::Operation& operation, Ba
   if (operation.kind == proto::Operation::DELETE_RANGE) {
     storage::KeyRange range =
         storage::SortKeyRange(operation.shard_key, operation.sort_key, operation.end);
+    // Only a faulty primary proposes such a one. A store would fail on it, at each replay again.
+    if (range.end <= range.begin) return {};
     batch->mutations.push_back({Kind::kDeleteRange, std::move(range.begin), std::move(range.end)});
     ++batch->deleted_ranges;
     return {};

@@ -161,6 +161,13 @@ TEST_F(Batches, ARangeIsDeletedAmongOtherChanges) {
   EXPECT_EQ(shard_.Get("n")->value, "new");
 }
 
+// Only a faulty primary proposes it. RocksDB would refuse the whole write, at each replay again.
+TEST_F(Batches, ARangeThatEndsBeforeItBeginsHoldsNothing) {
+  Do({Put("a", "1"), Put("c", "1"), Put("e", "1")});
+  EXPECT_EQ(Do({DeleteRange("d", "b"), DeleteRange("c", "c"), Put("b", "2")}).code, Code::kOk);
+  for (const char* key : {"a", "b", "c", "e"}) EXPECT_NE(shard_.Get(key), std::nullopt) << key;
+}
+
 TEST_F(Batches, AWriteWithoutASessionHappensAsOftenAsItComes) {
   const proto::Command count = Write({0, 0, 0}, {Increment("n", 1)});
   EXPECT_EQ(shard_.Do(Newest(count)).numbers, Numbers({1}));
