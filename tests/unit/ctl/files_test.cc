@@ -181,6 +181,35 @@ TEST(OutputFile, WritesToWhereALinkLeads) {
   ::unlink(real.c_str());
 }
 
+// The run: somebody lays a link in /tmp, where root will put the next export.
+TEST(OutputFile, FollowsNoLinkThatAnotherHasLaidInASharedDirectory) {
+  const std::string shared = TempPath("shared");
+  const std::string link = shared + "/link";
+  const std::string real = TempPath("victim");
+  ASSERT_EQ(::mkdir(shared.c_str(), 0700), 0);
+  ASSERT_EQ(::chmod(shared.c_str(), 01777), 0);
+  ASSERT_EQ(::symlink(real.c_str(), link.c_str()), 0);
+  EXPECT_TRUE(OutputFile::Open(link).ok()) << "one's own";
+  const bool is_given_away = ::lchown(link.c_str(), ::geteuid() + 1, ::getegid()) == 0;
+  const Status status = OutputFile::Open(link).status();
+  ::unlink(link.c_str());
+  ::rmdir(shared.c_str());
+  if (!is_given_away) GTEST_SKIP() << "only root can give a link away";
+  EXPECT_THAT(status.message(), HasSubstr("link of another user"));
+}
+
+// As /dev/stdout is, where the caller gives a temporary file.
+TEST(OutputFile, WritesIntoAFileThatHasNoName) {
+  const std::string path = TempPath("nameless");
+  std::ofstream(path) << "what was there";
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  ::unlink(path.c_str());
+  WriteTo("/proc/self/fd/" + std::to_string(file), "hello");
+  std::array<char, 16> bytes{};
+  EXPECT_EQ(::read(file, bytes.data(), bytes.size()), 5);
+  ::close(file);
+}
+
 TEST(OutputFile, LeavesAPipeAPipe) {
   const std::string path = TempPath("pipe");
   ASSERT_EQ(::mkfifo(path.c_str(), 0600), 0);

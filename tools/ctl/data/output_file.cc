@@ -18,23 +18,42 @@ constexpr mode_t kModeBits = 07777;
 /// What earlier exports left that were killed stays: it may be somebody's.
 constexpr int kNamesMax = 100;
 
+std::filesystem::path DirectoryOf(std::filesystem::path path) {
+  return path.remove_filename() / ".";
+}
+
+/// The rule of Linux's fs.protected_symlinks, which does not guard who reads a link himself.
+bool MayBeATrap(const std::filesystem::path& path, const struct stat& link) {
+  constexpr mode_t kShared = S_ISVTX | S_IWOTH;
+  struct stat directory{};
+  if (link.st_uid == ::geteuid()) return false;
+  if (::stat(DirectoryOf(path).c_str(), &directory) != 0) return true;
+  return (directory.st_mode & kShared) == kShared && directory.st_uid != link.st_uid;
+}
+
 /// What a link names, also where nothing is there yet; else the path.
-std::string Behind(std::filesystem::path path) {
+Result<std::string> Behind(std::filesystem::path path) {
   constexpr int kLinksMax = 40;  // As in Linux.
-  std::error_code no_link;
   for (int links = 0; links < kLinksMax; ++links) {
-    const std::filesystem::path target = std::filesystem::read_symlink(path, no_link);
-    if (no_link) break;
+    struct stat link{};
+    if (::lstat(path.c_str(), &link) != 0 || !S_ISLNK(link.st_mode)) break;
+    if (MayBeATrap(path, link)) {
+      return Status(Code::kIoError, path.string() +
+                                        " is a link of another user, in a directory that all may "
+                                        "write to (give another place)");
+    }
+    std::error_code is_gone;
+    const std::filesystem::path target = std::filesystem::read_symlink(path, is_gone);
+    if (is_gone) break;
     path = path.parent_path() / target;
   }
-  return path;
+  return path.string();
 }
 
 /// Else a new name may not outlast a loss of power. False, with errno, where that fails. A
 /// directory that may only be written to cannot be opened, and some cannot be synced.
 bool SyncDirectoryOf(const std::string& path) {
-  const std::filesystem::path directory = std::filesystem::path(path).remove_filename() / ".";
-  const int file = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int file = ::open(DirectoryOf(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (file < 0) return errno == EACCES;
   const int error = ::fsync(file) == 0 ? 0 : errno;
   ::close(file);
@@ -48,14 +67,17 @@ Result<OutputFile> OutputFile::Open(const std::string& path) {
   OutputFile output(STDOUT_FILENO, path);
   if (output.is_standard_output()) return output;
   output.file_ = -1;
+  Result<std::string> behind = Behind(path);
+  if (!behind.ok()) return behind.status();
   struct stat there{};
   const bool is_there = ::stat(path.c_str(), &there) == 0;
   if (!is_there && errno == ELOOP) return output.Error("cannot be opened", errno);
   Status status;
-  if (is_there && !S_ISREG(there.st_mode)) {
+  // A file without a name is reached by /dev/fd.
+  if (is_there && (!S_ISREG(there.st_mode) || there.st_nlink == 0)) {
     status = output.OpenInPlace();
   } else {
-    output.path_ = Behind(path);
+    output.path_ = *std::move(behind);
     status = output.OpenBeside(is_there ? std::optional(there) : std::nullopt);
   }
   if (!status.ok()) return status;
@@ -64,7 +86,7 @@ Result<OutputFile> OutputFile::Open(const std::string& path) {
 
 Status OutputFile::OpenInPlace() {
   // A pipe that nobody reads would be waited for without a word.
-  file_ = ::open(path_.c_str(), O_WRONLY | O_CLOEXEC | O_NONBLOCK);
+  file_ = ::open(path_.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC | O_NONBLOCK);
   if (file_ >= 0) return Status::Ok();
   if (errno != ENXIO) return Error("cannot be opened", errno);
   return {Code::kIoError, path_ + " is a pipe that nobody reads (start its reader first)"};

@@ -14,7 +14,8 @@ namespace ringfort::ctl {
 
 /// Writes a new file beside PATH; Finish syncs it and gives it the name, and what the file that was
 /// there had of owner and mode. Without Finish it is deleted, and what was there stays. Behind a
-/// link, the file that it leads to. A device, a pipe or a socket is written to as it is.
+/// link, the file that it leads to. Another user's link in a directory such as /tmp is refused. A
+/// device, a pipe, a socket or a file without a name is written to as it is.
 class OutputFile {
  public:
   /// "-" is standard output.
