@@ -416,12 +416,22 @@ TEST_F(DataCommands, VerifyHasANodeFilledAnewOnlyWhereNoShardNeedsIt) {
 }
 
 TEST_F(DataCommands, VerifyHasNoNodeFilledAnewThatAShardMovesTo) {
-  cluster_->sum_of = [](std::uint32_t node, std::uint32_t shard) {
+  cluster_->sum_of = [this](std::uint32_t node, std::uint32_t shard) {
+    cluster_->map.shards[2].moving_to = {1, 3};  // The move begins meanwhile.
     return SumView{200, shard == 1 && node == 3 ? 1U : 7U, 10, 1000, ""};
   };
   cluster_->map.shards[2].replicas = {1, 2};
+  EXPECT_THAT(Ctl({"verify"}).out, HasSubstr("keep its data directory: shard 2 is being moved"));
+}
+
+TEST_F(DataCommands, VerifySaysThatItLeavesOutTheCopiesThatAMoveMakes) {
+  cluster_->sum_of = [](std::uint32_t, std::uint32_t) { return SumView{200, 7, 10, 1000, ""}; };
+  cluster_->map.shards[2].replicas = {1, 2};
   cluster_->map.shards[2].moving_to = {1, 3};
-  EXPECT_THAT(Ctl({"verify"}).out, HasSubstr("keep its data directory: shard 2 moves there"));
+  const Outcome verified = Ctl({"verify"});
+  EXPECT_EQ(verified.code, 0);
+  EXPECT_THAT(verified.err, HasSubstr("the new copies of shard 2 are not compared"));
+  EXPECT_THAT(Ctl({"verify", "--shard=1"}).err, Not(HasSubstr("not compared")));
 }
 
 // The run: node 1 has long been behind. Node 2 has crashed, and its newest entries are in its log

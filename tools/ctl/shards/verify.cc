@@ -51,24 +51,27 @@ std::string Differs(const ShardVerdict& verdict, std::uint32_t node) {
          NodesText(verdict.equal) + " at index " + std::to_string(verdict.index);
 }
 
-/// To fill a node anew takes all its copies away: each shard must have a majority without it.
-std::string Advice(const survey::Survey& survey, const std::vector<ShardVerdict>& verdicts,
+/// To fill a node anew takes all its copies away: each shard must have a majority without it. `map`
+/// is of now: shards may have moved while they were compared.
+std::string Advice(const Result<ClusterView>& map, const std::vector<ShardVerdict>& verdicts,
                    std::uint32_t node) {
-  if (verdicts.size() < survey.shards.size()) return " (verify all shards: that says what to do)";
+  if (!map.ok())
+    return " (keep its data directory, and verify again: " + map.status().message() + ")";
+  if (verdicts.size() < map->shards.size()) return " (verify all shards: that says what to do)";
   const std::string name = "node " + std::to_string(node);
   for (const ShardVerdict& verdict : verdicts) {
-    const auto& replicas = survey.shards.at(verdict.shard).replicas;
+    const ShardView& shard = map->shards.at(verdict.shard);
     // It may vote there already, though it is not among the replicas yet.
-    if (std::ranges::contains(survey.map.shards.at(verdict.shard).moving_to, node)) {
+    if (std::ranges::contains(shard.moving_to, node)) {
       return " (keep its data directory: shard " + std::to_string(verdict.shard) +
-             " moves there; verify again afterwards)";
+             " is being moved; verify again afterwards)";
     }
-    const auto others = static_cast<std::size_t>(std::ranges::count_if(
-        verdict.equal, [node](std::uint32_t other) { return other != node; }));
-    if (2 * others > replicas.size() ||
-        std::ranges::count(replicas, node, &survey::ShardReplica::node) == 0) {
+    const auto others =
+        static_cast<std::size_t>(std::ranges::count_if(verdict.equal, [&](std::uint32_t other) {
+          return other != node && std::ranges::contains(shard.replicas, other);
+        }));
+    if (2 * others > shard.replicas.size() || !std::ranges::contains(shard.replicas, node))
       continue;
-    }
     return " (keep its data directory: shard " + std::to_string(verdict.shard) +
            (verdict.equal.empty() ? " was not checked"
                                   : " has no majority that agrees without " + name) +
@@ -262,12 +265,21 @@ int RunVerify(const cli::CommandLine& line, Client& client, Terminal& terminal) 
   }
   Verifier verifier(client, *before, line.Duration("timeout"), line.Duration("wait"), terminal);
   std::vector<ShardVerdict> verdicts = verifier.Run(std::move(shards));
+  const Result<ClusterView> map = client.Map();
   std::uint64_t entries = 0;
   std::size_t troubled = 0;
+  std::vector<std::string> moving;
   for (ShardVerdict& verdict : verdicts) {
     for (const std::uint32_t node : verdict.outvoted) {
-      verdict.troubles.push_back(Differs(verdict, node) + Advice(*before, verdicts, node));
+      verdict.troubles.push_back(Differs(verdict, node) + Advice(map, verdicts, node));
     }
+    const ShardView& shard = (map.ok() ? *map : before->map).shards.at(verdict.shard);
+    const auto is_equal = [&](std::uint32_t node) {
+      return std::ranges::contains(verdict.equal, node);
+    };
+    const bool has_moved =
+        verdict.troubles.empty() && !std::ranges::all_of(shard.replicas, is_equal);
+    if (has_moved || !shard.moving_to.empty()) moving.push_back(std::to_string(verdict.shard));
     entries += verdict.entries;
     if (!verdict.troubles.empty()) ++troubled;
   }
@@ -282,6 +294,11 @@ int RunVerify(const cli::CommandLine& line, Client& client, Terminal& terminal) 
       terminal.out << count << ", " << cli::CountText(entries)
                    << " entries: equal on all replicas\n";
     }
+  }
+  if (!moving.empty()) {
+    terminal.err << "note: the new copies of " << (moving.size() == 1 ? "shard " : "shards ")
+                 << survey::SomeOf(moving)
+                 << " are not compared (verify again once the moves have ended)\n";
   }
   if (troubled == 0) return cli::kDone;
   return cli::Fail(terminal.err, "verify",
