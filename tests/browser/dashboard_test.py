@@ -152,6 +152,37 @@ def Operate(page, cluster):
     page.CheckForAll()
 
 
+def AskForTokens(page):
+    """The node's refusals are played in the browser: this cluster has no rights."""
+    driver = page.driver
+    driver.execute_script("""
+      const real = fetch;
+      window.fetch = (path, options) => {
+        const proof = new Headers(options.headers).get("Authorization");
+        if (path !== "action" || proof === "Bearer operator") return real(path, options);
+        return Promise.resolve(new Response(proof ? "it may only look" : "this needs a token", {status: proof ? 403 : 401}));
+      };""")
+
+    def Give(token):
+        field = driver.find_element(By.ID, "token")
+        field.clear()
+        field.send_keys(token)
+        page.Press("Go on")
+
+    page.Press("pause moves")
+    Await("it asks who", lambda: page.Text("#asked") == "Who are you?", 10)
+    page.Press("Leave it")
+    Await("it says why not", lambda: (page.Text("#asked"), page.Text("#means")) == ("That was refused", "this needs a token"), 10)
+    page.Press("Leave it")
+    page.Press("pause moves")
+    Await("it asks who", lambda: page.Text("#asked") == "Who are you?", 10)
+    Give("metrics…")
+    Await("it asks for another", lambda: (page.Text("#asked"), page.Text("#means")) == ("Who are you?", "it may only look"), 10)
+    Give("operator")
+    Await("that one may", lambda: page.Text("#asked") == "Pause all moves?", 10)
+    page.Press("Leave it")
+
+
 def Main():
     parser = argparse.ArgumentParser()
     for name in ("bin", "chromium", "chromedriver", "axe"):
@@ -174,6 +205,7 @@ def Main():
             try:
                 page = Page(driver, arguments.axe, arguments.screenshots)
                 Look(page, cluster)
+                AskForTokens(page)
                 Operate(page, cluster)
             finally:
                 driver.quit()

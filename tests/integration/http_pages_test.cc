@@ -43,6 +43,13 @@ class HttpPages : public testing::Test {
   std::string Get(std::uint32_t node, const std::string& target) {
     return net::HttpGet(ports_[node], target);
   }
+  /// Of what node 1 shows; empty where it shows nothing.
+  std::string Revision() {
+    const std::string page = Get(1, "/status.json");
+    const std::size_t at = page.find("\"revision\":");
+    return at == std::string::npos ? std::string()
+                                   : std::to_string(std::stoull(page.substr(at + 11)));
+  }
 
   LocalCluster cluster_{3, 8};
   std::array<std::uint16_t, 4> ports_{};
@@ -146,18 +153,12 @@ TEST_F(HttpPages, TellThePageWhatChangesAndTakeItsOrders) {
     socket.Write(PostOf(order));
     return socket.ReadToEnd();
   };
-  const auto revision = [this] {
-    const std::string page = Get(1, "/status.json");
-    const std::size_t at = page.find("\"revision\":");
-    return at == std::string::npos ? std::string()
-                                   : std::to_string(std::stoull(page.substr(at + 11)));
-  };
   ASSERT_TRUE(Eventually(seconds(10), [&] {
     return Get(1, "/status.json").find(R"("with_primary":8)") != std::string::npos;
   }));
   // Nothing moves any more, and all is well: then a glance is enough.
   EXPECT_TRUE(Eventually(seconds(20), [&] {
-    const std::string has = revision();
+    const std::string has = Revision();
     std::this_thread::sleep_for(seconds(1));
     const std::string glance = Get(1, "/status.json?after=" + has);
     return glance.contains("\"busy\":") && !glance.contains("\"cluster\":");
@@ -183,6 +184,20 @@ TEST_F(HttpPages, TellThePageWhatChangesAndTakeItsOrders) {
   ASSERT_TRUE(events.ok());
   ASSERT_FALSE(events->empty());
   EXPECT_EQ(events->back().who, "somebody at a node's page");
+}
+
+// The run: a page has the first revision, and its node starts again. It kept what it had.
+TEST_F(HttpPages, ARevisionOfTheProcessBeforeCountsForNothing) {
+  const std::string has = Revision();
+  ASSERT_FALSE(has.empty());
+  cluster_.Kill(1);
+  Start(1);
+  std::string page;
+  ASSERT_TRUE(Eventually(seconds(60), [&] {
+    page = Get(1, "/status.json?after=" + has);
+    return page.contains("\"revision\":");
+  }));
+  EXPECT_TRUE(page.contains("\"cluster\":")) << page;
 }
 
 // Without a majority each order takes 10 s, and an operator who sees nothing clicks again.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <random>
 #include <utility>
 
 #include "server/http_access.h"
@@ -66,6 +67,8 @@ Dashboard::Dashboard(ClientOptions options, bool with_keys)
         return std::move(options);
       }()),
       with_keys_(with_keys),
+      // A page may still have one of the process before. JavaScript counts exactly up to 2^53.
+      revision_(std::uint64_t{std::random_device()()} << 20),
       worker_([this] { Work(); }) {}
 
 Dashboard::~Dashboard() {
@@ -150,7 +153,7 @@ net::HttpAnswer Dashboard::Act(const Asked& asked) {
 std::string Dashboard::Look(const Asked& asked) {
   const std::uint64_t revision = asked.revision;
   const Clock::time_point now = Clock::now();
-  const bool has_all = revision == revision_ && revision != 0;
+  const bool has_all = revision == revision_;
   const auto age = now - whole_at_;
   if (!client_ || age > kWholeMax || (is_restless_ && age > kRestlessMax) ||
       (!has_all && age > kFresh)) {

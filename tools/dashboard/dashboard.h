@@ -69,7 +69,7 @@ class Dashboard final : public server::MorePages {
   std::string whole_;
   /// The same without what is for operators.
   std::string whole_for_status_;
-  std::uint64_t revision_ = 0;
+  std::uint64_t revision_;
   Clock::time_point whole_at_;
   /// Something was wrong then, or moved.
   bool is_restless_ = false;
