@@ -25,7 +25,7 @@ constexpr std::chrono::minutes kEqualMax{3};
 }  // namespace
 
 Status AwaitEqualCopies(const std::filesystem::path& programs, const Nodes& nodes,
-                        const std::filesystem::path& dir) {
+                        const std::filesystem::path& dir, bool may_be_damaged) {
   std::string list;
   for (const std::string& seed : nodes.seeds()) list += (list.empty() ? "" : ",") + seed;
   std::vector<std::string> command = {(programs / "ringfortctl").string(), "--seeds=" + list,
@@ -43,6 +43,9 @@ Status AwaitEqualCopies(const std::filesystem::path& programs, const Nodes& node
     std::istringstream lines(verify.Output());
     for (std::string line; std::getline(lines, line);) {
       if (line.contains("holds other data")) return {Code::kCorruption, line};
+      if (!may_be_damaged && line.contains(" is damaged: ")) {
+        return {Code::kCorruption, "no fault damages files, and yet " + line};
+      }
     }
     if (Clock::now() > end) {
       return {Code::kCorruption,

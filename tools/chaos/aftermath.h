@@ -15,9 +15,10 @@
 namespace ringfort::chaos {
 
 /// Waits until `ringfortctl verify` finds all copies of each shard equal: what it finds damaged is
-/// repaired. Not ok: it has once seen two that differ, or they are not equal after some minutes.
+/// repaired. Not ok: it has once seen two that differ, or a damaged one without `may_be_damaged`;
+/// or they are not equal after some minutes.
 Status AwaitEqualCopies(const std::filesystem::path& programs, const Nodes& nodes,
-                        const std::filesystem::path& dir);
+                        const std::filesystem::path& dir, bool may_be_damaged);
 
 /// Whether nodes that were given so much memory kept to it, and to a bounded number of descriptors.
 std::vector<Violation> CheckBounds(const RunRecord& record, std::uint64_t memory_mb);

@@ -214,7 +214,12 @@ class ChaosRun {
     threads_.clear();
   }
 
-  Status AwaitEqual() { return AwaitEqualCopies(options_.programs, *nodes_, options_.dir); }
+  Status AwaitEqual() {
+    // A cluster that was there before may have brought its damage along.
+    const bool may_be_damaged =
+        own_nodes_ == nullptr || std::ranges::contains(options_.faults, FindFault("damage"));
+    return AwaitEqualCopies(options_.programs, *nodes_, options_.dir, may_be_damaged);
+  }
 
   /// For the thread that breaks things: it hears Ctrl-C.
   bool Pause(milliseconds time) {

@@ -82,7 +82,20 @@ TEST_F(ScriptNodesTest, CopiesThatDifferedOnceAreAViolation) {
       echo "shard 3: node 2 holds other data than nodes 1 and 3 at index 7"; echo "1 of 8"; exit 1)");
   const auto nodes = Open(Pretend("node-1"), Pretend("node-2"));
   ASSERT_TRUE(nodes.ok());
-  EXPECT_THAT(AwaitEqualCopies(dir_, **nodes, dir_).message(), HasSubstr("shard 3: node 2 holds"));
+  EXPECT_THAT(AwaitEqualCopies(dir_, **nodes, dir_, /*may_be_damaged=*/true).message(),
+              HasSubstr("shard 3: node 2 holds"));
+}
+
+// The run: a node writes a bad table all by itself, and the repair hides it.
+TEST_F(ScriptNodesTest, DamageThatNoFaultHasDoneIsAViolation) {
+  WriteScript("up", "");
+  WriteScript("ringfortctl", R"(rm "$0.ran" && exit 0; touch "$0.ran"
+      echo "shard 3: the copy on node 2 is damaged: a bad block"; exit 1)");
+  const auto nodes = Open(Pretend("node-1"), Pretend("node-2"));
+  ASSERT_TRUE(nodes.ok());
+  EXPECT_TRUE(AwaitEqualCopies(dir_, **nodes, dir_, /*may_be_damaged=*/true).ok());
+  EXPECT_THAT(AwaitEqualCopies(dir_, **nodes, dir_, /*may_be_damaged=*/false).message(),
+              HasSubstr("no fault damages files"));
 }
 
 // The run: Ctrl-C came while a node was started, and the start was taken for one that failed.
