@@ -167,6 +167,13 @@ class MemoryShardData : public storage::ShardData {
     return {};
   }
 
+  Status FlushUnlessFull() override {
+    const std::lock_guard lock(mutex_);
+    if (hooks_.is_full && hooks_.is_full()) return {Code::kDiskFull, "no room for a flush"};
+    FlushLocked();
+    return {};
+  }
+
   [[nodiscard]] ShardTime next_end() const override { return whims_.next_end; }
 
   [[nodiscard]] std::uint64_t size_bytes() const override {
@@ -420,6 +427,7 @@ Result<std::unique_ptr<storage::Import>> MemoryShardStore::BeginImport(
   if (files.empty() || lacks_bytes) {
     return Status(Code::kInvalidArgument, "a snapshot without files, or with one that is empty");
   }
+  if (hooks_.is_full && hooks_.is_full()) return Status(Code::kDiskFull, "no room for a snapshot");
   return std::unique_ptr<storage::Import>(std::make_unique<MemoryImport>(
       applied, std::move(files), [this, name](RawMap map) { return Adopt(name, std::move(map)); },
       loan_));

@@ -33,6 +33,8 @@ struct ShardStoreHooks {
   std::function<void(ShardId, storage::Applied before, storage::Applied now)> on_apply = nullptr;
   /// As rocks::Options::before_flush.
   std::function<void()> before_flush = nullptr;
+  /// While it holds, FlushUnlessFull and BeginImport end with kDiskFull.
+  std::function<bool()> is_full = nullptr;
 };
 
 class MemoryShardData;

@@ -146,6 +146,20 @@ TEST_F(CheckersTest, ACommitWithoutAMajority) {
   EXPECT_THAT(said_, ElementsAre(HasSubstr("no majority has synced it")));
 }
 
+TEST_F(CheckersTest, ACommitThatIsAppliedBeforeItIsTold) {
+  elections_.OnLeads(kA, kShard, Term(1));
+  Store(kA, {EntryOf(1, 1), EntryOf(2, 1)});
+  Store(kB, {EntryOf(1, 1)});
+  const auto upto = [](std::uint64_t index) {
+    return storage::Applied{.index = LogIndex(index), .term = Term(1)};
+  };
+  commits_.OnApplied(kA, kShard, upto(0), upto(1));
+  EXPECT_THAT(said_, IsEmpty());
+  commits_.OnApplied(kA, kShard, upto(1), upto(2));
+  commits_.OnAnnounced(kA, kShard, Term(1), LogIndex(2));
+  EXPECT_THAT(said_, ElementsAre(HasSubstr("no majority has synced it")));
+}
+
 // Raft paper, figure 8, (c).
 TEST_F(CheckersTest, ACommitByCountingAnOlderTerm) {
   elections_.OnLeads(kA, kShard, Term(1));

@@ -5,6 +5,7 @@
 
 #include "raft/members.h"
 #include "raft/quorum.h"
+#include "raft/recovery.h"
 
 namespace ringfort::sim {
 namespace {
@@ -138,9 +139,16 @@ void CommitRule::OnAnnounced(NodeId primary, ShardId id, Term term, LogIndex com
   shard.commits[term] = {commit, held->term};
 }
 
-void CommitRule::OnApplied(ShardId shard, storage::Applied applied) {
+void CommitRule::OnApplied(NodeId node, ShardId shard, storage::Applied before,
+                           storage::Applied now) {
   LogIndex& known = shards_[shard].known;
-  known = std::max(known, applied.index);
+  if (now.index <= known) return;
+  // A shard that is begun anew leaps (raft/recovery.h): an operator has said what counts.
+  if (now.index.value() - before.index.value() < raft::kIndexLeap) {
+    // Nobody has told it, so it has counted: as the primary of the term that it has stored.
+    OnAnnounced(node, shard, log_of_(node).SyncedHardState(shard)->term, now.index);
+  }
+  known = now.index;
 }
 
 }  // namespace ringfort::sim

@@ -27,8 +27,9 @@ class CommitRule {
   void OnChange(ShardId shard, LogIndex index, Term term, std::string_view members);
   /// The primary of `term` says that everything up to `commit` is committed.
   void OnAnnounced(NodeId primary, ShardId shard, Term term, LogIndex commit);
-  /// A replica has applied everything up to there.
-  void OnApplied(ShardId shard, storage::Applied applied);
+  /// The node's replica has applied what follows `before`, up to `now`. A primary does so, and
+  /// answers its clients, before it tells anybody.
+  void OnApplied(NodeId node, ShardId shard, storage::Applied before, storage::Applied now);
 
   /// The last entry that primaries of one term said to be committed.
   struct Last {

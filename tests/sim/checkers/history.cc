@@ -33,7 +33,12 @@ std::string Describe(const Operation& operation) {
   return line;
 }
 
-/// The writes of a key that are known to have taken effect, by value and by version.
+bool MayHaveHappened(const Operation& write) {
+  return !write.ended_at || write.code == Code::kOk || write.effect != Effect::kNotApplied;
+}
+
+/// The writes of a key that are known to have taken effect, by value and by version. Making it
+/// judges each value that was seen: who wrote it, when, and how often.
 class Effects {
  public:
   Effects(const std::vector<Operation>& operations, std::vector<std::string>* wrong)
@@ -47,8 +52,9 @@ class Effects {
     }
     for (const Operation& operation : operations) {
       if (!operation.ended(Code::kOk)) continue;
-      if (operation.found) See(operation);
-      if (operation.kind == Operation::Kind::kDelete) SeeVersion(operation, "");
+      if (operation.found) See(operation, *operation.found, operation.version);
+      if (operation.previous) See(operation, *operation.previous, operation.if_version);
+      if (operation.kind == Operation::Kind::kDelete) SeeVersion(operation, "", operation.version);
     }
   }
 
@@ -61,7 +67,8 @@ class Effects {
   /// Whether the entry can have been as this successful kPutIfVersion wanted it.
   [[nodiscard]] bool ConditionHeld(const Operation& write) const {
     const std::uint64_t before = Before(write.version);
-    if (write.if_version != 0) return before <= write.if_version;
+    if (write.if_version != 0)
+      return before <= write.if_version && write.if_version < write.version;
     return before == 0 || by_version_.at(before).empty() ||
            std::any_of(deletes_.begin(), deletes_.end(), [&write](const Operation* one) {
              return !one->ended(Code::kOk) && one->invoked_at < *write.ended_at;
@@ -69,26 +76,22 @@ class Effects {
   }
 
   /// The least version that a read ending at `end` can have seen that found nothing, though the
-  /// entry was there at `newest`; none when no delete explains it. `newest` where one explains it
-  /// whose version is not known.
+  /// entry was there at `newest`; none when no delete explains it. The next one where a delete
+  /// explains it whose version is not known.
   [[nodiscard]] std::optional<std::uint64_t> AbsentSince(std::uint64_t newest,
                                                          std::uint64_t end) const {
     std::optional<std::uint64_t> since;
     for (const Operation* one : deletes_) {
       if (one->invoked_at > end) continue;
-      if (!one->ended(Code::kOk)) return newest;
+      if (!one->ended(Code::kOk)) return newest + 1;
       if (one->version > newest) since = std::min(since.value_or(one->version), one->version);
     }
     return since;
   }
 
  private:
-  static bool MayHaveHappened(const Operation& write) {
-    return !write.ended_at || write.code == Code::kOk || write.effect != Effect::kNotApplied;
-  }
-
-  void See(const Operation& operation) {
-    const auto write = writes_.find(*operation.found);
+  void See(const Operation& operation, const std::string& value, std::uint64_t version) {
+    const auto write = writes_.find(value);
     if (write == writes_.end()) {
       wrong_->push_back("a value that nobody wrote: " + Describe(operation));
       return;
@@ -101,16 +104,16 @@ class Effects {
       wrong_->push_back("what was said not to happen did: " + Describe(source) + "; seen by " +
                         Describe(operation));
     }
-    const auto version = versions_.emplace(*operation.found, operation.version).first;
-    if (version->second != operation.version) {
-      wrong_->push_back("applied twice, at versions " + std::to_string(version->second) + " and " +
-                        std::to_string(operation.version) + ": " + Describe(source));
+    const std::uint64_t first = versions_.emplace(value, version).first->second;
+    if (first != version && source.kind != Operation::Kind::kPutLoose) {
+      wrong_->push_back("applied twice, at versions " + std::to_string(first) + " and " +
+                        std::to_string(version) + ": " + Describe(source));
     }
-    SeeVersion(operation, *operation.found);
+    SeeVersion(operation, value, version);
   }
 
-  void SeeVersion(const Operation& operation, const std::string& value) {
-    const auto known = by_version_.emplace(operation.version, value).first;
+  void SeeVersion(const Operation& operation, const std::string& value, std::uint64_t version) {
+    const auto known = by_version_.emplace(version, value).first;
     if (known->second == value) return;
     wrong_->push_back("two values have one version: " + Describe(operation));
   }
@@ -165,11 +168,33 @@ void CheckRealTime(const std::vector<Operation>& operations, const Effects& effe
                                         : effects.AbsentSince(newest->version, *operation.ended_at);
       old = !since.has_value();
       seen.version = since.value_or(0);
-      seen.absent = seen.version != newest->version || newest->absent;
+      seen.absent = true;
     }
     if (!old) continue;
     wrong->push_back("stale: " + Describe(operation) + ", after " + Describe(*newest->operation));
   }
+}
+
+/// Whether the version that a refused write asked for was there before it began, and after it
+/// ended.
+bool HeldThroughout(const Operation& refused, const std::vector<Operation>& operations) {
+  bool before = false;
+  bool after = false;
+  for (const Operation& other : operations) {
+    if (!other.ended(Code::kOk) || !other.found || other.version != refused.if_version) continue;
+    before = before || *other.ended_at < refused.invoked_at;
+    after = after || (other.linearizable() && other.invoked_at > *refused.ended_at);
+  }
+  return before && after;
+}
+
+/// Whether an entry can have ended when the read did, that was written at `newest` or later.
+bool MayHaveEnded(const Operation& read, std::uint64_t newest,
+                  const std::vector<Operation>& operations) {
+  return std::ranges::any_of(operations, [&](const Operation& put) {
+    return put.writes() && MayHaveHappened(put) && put.lives_until <= read.ended_when &&
+           (!put.ended(Code::kOk) || put.version >= newest);
+  });
 }
 
 }  // namespace
@@ -187,6 +212,11 @@ std::vector<std::string> CheckKeyHistory(const std::vector<Operation>& operation
       wrong.push_back("wrote over version " + std::to_string(effects.Before(operation.version)) +
                       " though its condition, or what it found, was " +
                       std::to_string(operation.if_version) + ": " + Describe(operation));
+    }
+    if (operation.kind == Operation::Kind::kPutIfVersion &&
+        operation.ended(Code::kConditionFailed) && HeldThroughout(operation, operations)) {
+      wrong.push_back("refused though version " + std::to_string(operation.if_version) +
+                      " was there: " + Describe(operation));
     }
     // The only writer of its key: just its own first attempt can have been in its way.
     if (operation.kind == Operation::Kind::kPutIfAbsent &&
@@ -217,9 +247,7 @@ std::vector<std::string> CheckCounterHistory(const std::vector<Operation>& opera
       }
       if (other.kind != Operation::Kind::kIncrement) continue;
       if (other.ended(Code::kOk) && *other.ended_at < operation.invoked_at) ++least;
-      const bool may_have_happened =
-          !other.ended_at || other.code == Code::kOk || other.effect != Effect::kNotApplied;
-      if (may_have_happened && other.invoked_at < *operation.ended_at) ++most;
+      if (MayHaveHappened(other) && other.invoked_at < *operation.ended_at) ++most;
     }
     least = std::max(least, seen + (counts ? 1 : 0));
     if (number < least || number > most) {
@@ -236,7 +264,8 @@ std::vector<std::string> CheckCounterHistory(const std::vector<Operation>& opera
   return wrong;
 }
 
-std::vector<std::string> CheckEndingHistory(const std::vector<Operation>& operations) {
+std::vector<std::string> CheckEndingHistory(const std::vector<Operation>& operations,
+                                            std::uint64_t walls_right_until) {
   // By when it was known: the newest version so far, and of those that were found to have ended.
   std::map<std::uint64_t, std::uint64_t> known;
   std::map<std::uint64_t, std::uint64_t> ended;
@@ -258,9 +287,15 @@ std::vector<std::string> CheckEndingHistory(const std::vector<Operation>& operat
     if (one->found_nothing()) note(&ended, *one->ended_at, before(known, one->invoked_at));
   }
   std::vector<std::string> wrong;
+  const Effects effects(operations, &wrong);
   for (const Operation* one : answered) {
+    const std::uint64_t newest = before(known, one->invoked_at);
+    if (one->found_nothing() && newest > 0 && *one->ended_at < walls_right_until &&
+        !MayHaveEnded(*one, newest, operations)) {
+      wrong.push_back(Describe(*one) + ": version " + std::to_string(newest) + " has ended early");
+    }
     if (one->writes() || !one->found) continue;
-    if (one->version < before(known, one->invoked_at)) {
+    if (one->version < newest) {
       wrong.push_back(Describe(*one) + ": a newer one was there before");
     }
     if (one->version <= before(ended, one->invoked_at)) {
@@ -271,16 +306,15 @@ std::vector<std::string> CheckEndingHistory(const std::vector<Operation>& operat
 }
 
 std::vector<std::string> CheckLooseHistory(const std::vector<Operation>& operations) {
-  std::map<std::string, const Operation*> writes;
   std::vector<const Operation*> answered;
   for (const Operation& operation : operations) {
-    if (operation.writes()) writes.emplace(operation.value, &operation);
     if (operation.ended(Code::kOk) && operation.linearizable()) answered.push_back(&operation);
   }
   std::ranges::sort(answered, {}, [](const Operation* one) { return one->invoked_at; });
   std::vector<const Operation*> by_end = answered;
   std::ranges::sort(by_end, {}, [](const Operation* one) { return *one->ended_at; });
   std::vector<std::string> wrong;
+  const Effects effects(operations, &wrong);
   std::uint64_t newest = 0;
   auto ended = by_end.begin();
   for (const Operation* one : answered) {
@@ -288,16 +322,12 @@ std::vector<std::string> CheckLooseHistory(const std::vector<Operation>& operati
       newest = std::max(newest, (*ended)->version);
     }
     if (one->version < newest) wrong.push_back(Describe(*one) + ": a newer one was there before");
-    if (!one->found) continue;
-    const auto write = writes.find(*one->found);
-    if (write == writes.end() || write->second->invoked_at > *one->ended_at) {
-      wrong.push_back(Describe(*one) + ": nobody had written that");
-    }
   }
   return wrong;
 }
 
-std::vector<std::string> CheckHistory(const std::vector<Operation>& operations) {
+std::vector<std::string> CheckHistory(const std::vector<Operation>& operations,
+                                      std::uint64_t walls_right_until) {
   std::map<std::string, std::vector<Operation>> by_key;
   for (const Operation& operation : operations) by_key[operation.key].push_back(operation);
   std::vector<std::string> wrong;
@@ -308,7 +338,7 @@ std::vector<std::string> CheckHistory(const std::vector<Operation>& operations) 
     const std::vector<std::string> here =
         has(Operation::Kind::kIncrement)   ? CheckCounterHistory(own)
         : has(Operation::Kind::kPutLoose)  ? CheckLooseHistory(own)
-        : has(Operation::Kind::kPutEnding) ? CheckEndingHistory(own)
+        : has(Operation::Kind::kPutEnding) ? CheckEndingHistory(own, walls_right_until)
                                            : CheckKeyHistory(own);
     wrong.insert(wrong.end(), here.begin(), here.end());
   }

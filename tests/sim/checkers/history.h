@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/time.h"
 #include "ringfort/status.h"
 
 namespace ringfort::sim {
@@ -36,6 +37,12 @@ struct Operation {
   std::uint64_t if_version = 0;
   /// kPutReturning: nobody remembers what it found.
   bool previous_unknown = false;
+  /// kPutReturning: the value that it found.
+  std::optional<std::string> previous;
+  /// kPutEnding: where the wall clocks are right, the entry does not end before then.
+  MonotonicTime lives_until;
+  /// The time of `ended_at`.
+  MonotonicTime ended_when;
   std::uint64_t invoked_at = 0;
   /// kGetBounded: it must see what had ended before.
   std::uint64_t sees_from = 0;
@@ -67,7 +74,7 @@ struct Operation {
 /// A version is the index of the write's log entry, so the versions of a key are the order in which
 /// its writes took effect. That makes the check complete and cheap: every answer must fit into that
 /// order, and the order into real time. (A delete that ended without an answer has no version: what
-/// is read as absent because of it is taken to fit.)
+/// is read as absent because of it is taken to fit, as long as the value does not come back.)
 std::vector<std::string> CheckKeyHistory(const std::vector<Operation>& operations);
 
 /// The same for a key that is read, and else only incremented, each time by 1: all that its answers
@@ -75,13 +82,16 @@ std::vector<std::string> CheckKeyHistory(const std::vector<Operation>& operation
 std::vector<std::string> CheckCounterHistory(const std::vector<Operation>& operations);
 
 /// The same for a key of which every put has a time to live, and which is never deleted: nobody
-/// finds what was found to have ended, or something older.
-std::vector<std::string> CheckEndingHistory(const std::vector<Operation>& operations);
+/// finds what was found to have ended, or something older. Before the step at which a wall clock is
+/// first set wrong, nothing ends early.
+std::vector<std::string> CheckEndingHistory(const std::vector<Operation>& operations,
+                                            std::uint64_t walls_right_until);
 
 /// The same for a key of which every write is a put that may happen more than once.
 std::vector<std::string> CheckLooseHistory(const std::vector<Operation>& operations);
 
 /// The same for all keys.
-std::vector<std::string> CheckHistory(const std::vector<Operation>& operations);
+std::vector<std::string> CheckHistory(const std::vector<Operation>& operations,
+                                      std::uint64_t walls_right_until = UINT64_MAX);
 
 }  // namespace ringfort::sim

@@ -94,6 +94,10 @@ TEST(HistoryTest, WhatWasDeletedComesBack) {
   EXPECT_THAT(CheckKeyHistory({Put("a", 5, 1, 2), Delete(6, 3, 20), Ended(Kind::kGet, 4, 5),
                                Get("a", 5, 6, 7)}),
               ElementsAre(HasSubstr("stale")));
+  const Operation unknown = Failed(Delete(0, 1, 2), Code::kDeadlineExceeded, Effect::kUnknown);
+  EXPECT_THAT(
+      CheckKeyHistory({unknown, Put("a", 5, 3, 4), Ended(Kind::kGet, 5, 6), Get("a", 5, 7, 8)}),
+      ElementsAre(HasSubstr("stale")));
 }
 
 TEST(HistoryTest, NothingIsThereThoughNobodyDeletedIt) {
@@ -143,6 +147,61 @@ TEST(HistoryTest, AConditionThatDidNotHold) {
   EXPECT_THAT(CheckKeyHistory({Put("a", 5, 1, 2), Delete(6, 3, 4), conditional}), IsEmpty());
   conditional.if_version = 6;
   EXPECT_THAT(CheckKeyHistory({Put("a", 5, 1, 2), Put("b", 6, 3, 4), conditional}), IsEmpty());
+}
+
+Operation As(Kind kind, Operation operation) {
+  operation.kind = kind;
+  return operation;
+}
+
+TEST(HistoryTest, AConditionThatHeldAndWasRefused) {
+  Operation refused = As(Kind::kPutIfVersion,
+                         Failed(Put("c", 0, 3, 4), Code::kConditionFailed, Effect::kNotApplied));
+  refused.if_version = 5;
+  EXPECT_THAT(CheckKeyHistory({Put("a", 5, 1, 2), refused, Get("a", 5, 5, 6)}),
+              ElementsAre(HasSubstr("refused though version 5")));
+  EXPECT_THAT(CheckKeyHistory({Put("a", 5, 1, 4), refused, Get("a", 5, 5, 6)}), IsEmpty());
+  EXPECT_THAT(CheckKeyHistory({Put("a", 5, 1, 2), refused, Get("a", 5, 3, 6), Put("b", 6, 3, 6)}),
+              IsEmpty());
+}
+
+TEST(HistoryTest, APutReturnsWhatWasNotThere) {
+  const auto returning = [](const std::string& value, std::uint64_t version) {
+    Operation put = As(Kind::kPutReturning, Put("c", 9, 5, 6));
+    put.previous = value;
+    put.if_version = version;
+    return CheckKeyHistory({Put("a", 5, 1, 2), put});
+  };
+  EXPECT_THAT(returning("a", 5), IsEmpty());
+  EXPECT_THAT(returning("c", 9), ElementsAre(HasSubstr("wrote over version 5")));
+  EXPECT_THAT(returning("a", 7), ElementsAre(HasSubstr("applied twice")));
+  EXPECT_THAT(returning("x", 5), ElementsAre(HasSubstr("nobody wrote")));
+}
+
+TEST(HistoryTest, ALoosePutMayHappenTwiceButNothingElse) {
+  const Operation a = As(Kind::kPutLoose, Put("a", 5, 1, 2));
+  EXPECT_THAT(CheckHistory({a, Get("a", 7, 3, 4)}), IsEmpty());
+  EXPECT_THAT(CheckHistory({a, As(Kind::kPutLoose, Put("b", 6, 3, 4)), Get("a", 6, 5, 6)}),
+              ElementsAre(HasSubstr("two values have one version")));
+  EXPECT_THAT(CheckHistory({Failed(a, Code::kUnavailable, Effect::kNotApplied), Get("a", 5, 3, 4)}),
+              ElementsAre(HasSubstr("said not to happen")));
+}
+
+TEST(HistoryTest, AnEntryEndsEarlyOnlyByAWrongClock) {
+  using std::chrono::seconds;
+  Operation put = As(Kind::kPutEnding, Put("a", 5, 1, 2));
+  put.lives_until = MonotonicTime() + seconds(2);
+  Operation gone = Ended(Kind::kGet, 5, 6);
+  gone.ended_when = MonotonicTime() + seconds(1);
+  EXPECT_THAT(CheckHistory({put, gone}), ElementsAre(HasSubstr("ended early")));
+  EXPECT_THAT(CheckHistory({put, gone}, /*walls_right_until=*/3), IsEmpty());
+  const Operation brief =
+      As(Kind::kPutEnding, Failed(Put("b", 0, 3, 4), Code::kDeadlineExceeded, Effect::kUnknown));
+  EXPECT_THAT(CheckHistory({put, brief, gone}), IsEmpty());
+  gone.ended_when = put.lives_until;
+  EXPECT_THAT(CheckHistory({put, gone}), IsEmpty());
+  EXPECT_THAT(CheckHistory({put, gone, Get("a", 5, 7, 8)}), ElementsAre(HasSubstr("it had ended")));
+  EXPECT_THAT(CheckHistory({put, Get("x", 6, 3, 4)}), ElementsAre(HasSubstr("nobody wrote")));
 }
 
 TEST(HistoryTest, ARepeatThatMetItsOwnFirstAttempt) {

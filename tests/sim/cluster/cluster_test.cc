@@ -79,20 +79,30 @@ TEST_P(HostilePeersTest, HarmNobodyElse) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HostilePeersTest, testing::Range<std::uint64_t>(1, 9));
 
-class RelaxedClusterTest : public ClusterTest {};
+class OtherDisksTest : public ClusterTest {
+ protected:
+  static void RunWith(bool WorldOptions::* option) {
+    WorldOptions options = Options(GetParam());
+    options.*option = true;
+    options.spares = GetParam() > 2 ? 2 : 0;
+    std::cout << "again: " << RepeatCommand(options) << std::endl;
+    const Outcome outcome = RunWorld(options);
+    for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
+    EXPECT_GT(outcome.writes, 500U);
+  }
+};
 
 // [log.relaxed]
-TEST_P(RelaxedClusterTest, LosesNothingWhileOneNodeAtATimeForgets) {
-  WorldOptions options = Options(GetParam());
-  options.relaxed = true;
-  options.spares = GetParam() > 2 ? 2 : 0;
-  std::cout << "again: " << RepeatCommand(options) << std::endl;
-  const Outcome outcome = RunWorld(options);
-  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
-  EXPECT_GT(outcome.writes, 500U);
+TEST_P(OtherDisksTest, RelaxedLogsLoseNothingWhileOneNodeAtATimeForgets) {
+  RunWith(&WorldOptions::relaxed);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RelaxedClusterTest, testing::Range<std::uint64_t>(1, 5));
+// [node.disk-reserve]
+TEST_P(OtherDisksTest, WhatADiskRefusesIsWrittenLater) {
+  RunWith(&WorldOptions::last_byte);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, OtherDisksTest, testing::Range<std::uint64_t>(1, 5));
 
 // The short run that fuzzers take.
 constexpr std::uint32_t kHearingNodes = 3;

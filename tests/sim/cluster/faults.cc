@@ -60,6 +60,7 @@ void Faults::NextJump() {
     // makes.
     static constexpr Duration kMost[] = {2s, 1h, std::chrono::days(400)};
     const Duration most = kMost[wall_random_.Below(std::size(kMost))];
+    walls_right_until_ = std::min(walls_right_until_, events_->step());
     (*nodes_)[wall_random_.Below(nodes_->size())]->JumpWall(Between(wall_random_, -most, most));
     NextJump();
   });

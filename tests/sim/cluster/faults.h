@@ -30,6 +30,8 @@ class Faults {
   /// Nothing more goes wrong; everything is repaired, and who is frozen wakes up within a few
   /// seconds.
   void Heal();
+  /// The step at which a wall clock was first set; the highest while none was.
+  [[nodiscard]] std::uint64_t walls_right_until() const { return walls_right_until_; }
 
  private:
   struct Fault {
@@ -102,6 +104,7 @@ class Faults {
   const std::vector<std::uint32_t> ends_;
   Random random_;
   Random wall_random_;
+  std::uint64_t walls_right_until_ = UINT64_MAX;
   Random damage_random_;
   Random copy_random_;
   Random betray_random_;

@@ -40,6 +40,9 @@ DEFINE_bool(
     "to harm (src/decisions/0021)");
 DEFINE_bool(relaxed, false,
             "nodes run with --durability=relaxed; one at a time loses what it has not synced");
+DEFINE_bool(
+    last_byte, false,
+    "an exhausted disk refuses the node's identity, snapshots, and flushes that cut the log");
 DEFINE_string(only, "",
               "only this fault happens, again and again, such as kill or betray (a wrong name "
               "gives the list)");
@@ -183,6 +186,7 @@ class Runs {
     options.safety_phase = std::chrono::seconds(FLAGS_seconds);
     options.hostile = FLAGS_hostile;
     options.relaxed = FLAGS_relaxed;
+    options.last_byte = FLAGS_last_byte;
     options.only = FLAGS_only;
     options.stop_at_first = FLAGS_stop;
     options.trace = FLAGS_trace;

@@ -19,6 +19,10 @@ std::string KeyOfShard(const std::string& prefix, std::uint32_t shard, std::uint
 
 namespace {
 
+/// The shard's time may catch up by so much: clocks drift by a hundredth, and what a node hears of
+/// the others' is as old as its way was long [expiry.primary-clock].
+constexpr Duration kEarlyEndMax = 100ms;
+
 /// Every other client asks elsewhere as soon as a try stays without an answer, though its primary
 /// answers others: what an old primary should not do any more is seen only by those who ask both.
 client::Tuning TuningOf(std::uint32_t who) {
@@ -145,6 +149,7 @@ Operation* SimulatedClient::Begin(Operation::Kind kind, const std::string& key) 
 void SimulatedClient::End(Operation* operation, const Status& status) {
   --calls_;
   operation->ended_at = world_.events->step();
+  operation->ended_when = world_.events->now();
   operation->code = status.code();
   operation->effect = status.effect();
   if (status.ok() && operation->linearizable()) {
@@ -233,6 +238,7 @@ void SimulatedClient::Call(Operation::Kind kind, const std::string& key, std::ui
                          operation->previous_unknown = result->previous.empty();
                          if (!operation->previous_unknown && result->previous[0]) {
                            operation->if_version = result->previous[0]->version;
+                           operation->previous = result->previous[0]->value;
                          }
                        }
                        End(operation, result.status());
@@ -246,6 +252,7 @@ void SimulatedClient::Call(Operation::Kind kind, const std::string& key, std::ui
   if (!options.if_absent && kind == Operation::Kind::kPutIfVersion) options.if_version = if_version;
   if (kind == Operation::Kind::kPutEnding) {
     options.ttl = std::chrono::milliseconds(20 + random_.Below(2000));
+    operation->lives_until = world_.events->now() + *options.ttl - kEarlyEndMax;
   }
   operation->if_version = if_version;
   frontend_->Put(key, operation->value, options, [this, operation](const Result<Version>& result) {

@@ -84,7 +84,8 @@ SimulatedNode::SimulatedNode(Events* events, Network* network, node::NodeOptions
           random_.Next(), kWhims,
           {.on_apply = [this](ShardId shard, storage::Applied before,
                               storage::Applied now) { watch_->OnApplied(id_, shard, before, now); },
-           .before_flush = [this] { log_.SyncWritten(); }}) {
+           .before_flush = [this] { log_.SyncWritten(); },
+           .is_full = [this] { return identity_.is_full; }}) {
   DrawIdentity();
 }
 
@@ -325,6 +326,7 @@ void SimulatedNode::SetStoreStalled(bool stalled) {
 
 void SimulatedNode::SetRoom(storage::DiskRoom room) {
   room_ = room;
+  identity_.is_full = fills_to_the_last_byte_ && room == storage::DiskRoom::kExhausted;
   if (running()) node().SetRoom(room, room == storage::DiskRoom::kEnough ? kDiskBytes : 0);
 }
 

@@ -81,6 +81,8 @@ class SimulatedNode {
   void SetStoreStalled(bool stalled);
   /// What this process and the next ones find on their disk.
   void SetRoom(storage::DiskRoom room);
+  /// From now on an exhausted disk also refuses the identity, snapshots, and flushes for the log.
+  void FillToTheLastByte() { fills_to_the_last_byte_ = true; }
   /// The loop that is not the control loop does not turn for so long.
   void HangLoop(Duration how_long);
   /// Nothing of the process runs for so long. Not while it is frozen already: what was put off
@@ -113,6 +115,10 @@ class SimulatedNode {
    public:
     /// By which the next process on the directory starts.
     FeatureLevel level();
+    Status Save(std::string_view bytes) override {
+      return is_full ? Status(Code::kDiskFull, "no room") : MemoryIdentity::Save(bytes);
+    }
+    bool is_full = false;
 
    private:
     std::string judged_;
@@ -164,6 +170,7 @@ class SimulatedNode {
   std::optional<Copy> copy_;
   bool put_back_ = false;
   bool absent_ = false;
+  bool fills_to_the_last_byte_ = false;
   storage::DiskRoom room_ = storage::DiskRoom::kEnough;
   const Complain complain_;
   Watch* const watch_;

@@ -70,7 +70,7 @@ void Watch::OnLog(NodeId node, const storage::LogUpdate& update, bool synced) {
 
 void Watch::OnApplied(NodeId node, ShardId shard, storage::Applied before, storage::Applied now) {
   states_.OnApplied(node, shard, before, now);
-  commits_.OnApplied(shard, now);
+  commits_.OnApplied(node, shard, before, now);
 }
 
 void Watch::OnCrash(NodeId node, const MemoryLogStore& log) {

@@ -66,7 +66,7 @@ std::string RepeatCommand(const WorldOptions& options) {
              std::chrono::duration_cast<std::chrono::seconds>(options.safety_phase).count()) +
          " --nodes=" + std::to_string(options.nodes) +
          " --spares=" + std::to_string(options.spares) + (options.hostile ? " --hostile" : "") +
-         (options.relaxed ? " --relaxed" : "") +
+         (options.relaxed ? " --relaxed" : "") + (options.last_byte ? " --last_byte" : "") +
          (options.only.empty() ? "" : " --only=" + options.only) + " --trace";
 }
 
@@ -130,6 +130,7 @@ void World::MakeNodes(std::vector<std::uint32_t>* ends) {
         &events_, &network_, node_options, config, NodeId(id), random_.Fork(),
         [this](std::string_view checker, const std::string& what) { Complain(checker, what); },
         &watch_, std::move(may_forget)));
+    if (options_.last_byte) nodes_.back()->FillToTheLastByte();
     ends->push_back(id);
   }
 }
@@ -452,7 +453,9 @@ void World::Judge(std::uint64_t counted_until) {
     ++(operation.writes() ? outcome_.writes : outcome_.reads);
     outcome_.failed += operation.code != Code::kOk && operation.code != Code::kConditionFailed;
   }
-  for (const std::string& line : CheckHistory(all)) Complain("histories", line);
+  for (const std::string& line : CheckHistory(all, faults_->walls_right_until())) {
+    Complain("histories", line);
+  }
 }
 
 Outcome RunWorld(const WorldOptions& options) {

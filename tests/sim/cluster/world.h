@@ -39,6 +39,8 @@ struct WorldOptions {
   bool hostile = false;
   /// Nodes run with --durability=relaxed. One at a time loses what it has not synced [log.relaxed].
   bool relaxed = false;
+  /// An exhausted disk has no byte left but for the log.
+  bool last_byte = false;
   /// Only this fault happens, one of Faults::Names(); empty: all.
   std::string only = {};
   /// At the end, faults of disks last, and the cluster has to serve in spite of them.
