@@ -59,7 +59,7 @@ void Node::OnConnected(const env::PeerIdentity& peer, bool has_record) {
   if (old_copy_) return;
   peers_.OnConnected(peer);
   bootstrap_.OnConnected(peer, has_record);
-  if (!this->has_record()) waiting_for_.Set(bootstrap_.waiting_for());
+  if (!bootstrap_.record()) waiting_for_.Set(bootstrap_.waiting_for());
   if (introduced_by_ != kForever) RunOnceIntroduced();
   if (!running_) return;
   if (IsTooOld(peer)) {
@@ -170,7 +170,7 @@ bool Node::OnBootstrap(const env::PeerIdentity& from, const proto::PeerMessage& 
       break;
     default: return false;
   }
-  if (!has_record()) waiting_for_.Set(bootstrap_.waiting_for());
+  if (!bootstrap_.record()) waiting_for_.Set(bootstrap_.waiting_for());
   return true;
 }
 

@@ -84,7 +84,7 @@ void Node::Start() {
       services_.transport->SetPeers(std::move(peers));
     }
     bootstrap_.Start();
-    if (!has_record()) waiting_for_.Set(bootstrap_.waiting_for());
+    if (!bootstrap_.record()) waiting_for_.Set(bootstrap_.waiting_for());
   });
 }
 

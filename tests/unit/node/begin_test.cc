@@ -237,6 +237,19 @@ TEST_F(EarlyPeers, ARecordBeforeTheStartBeginsTheNodeOnce) {
   EXPECT_EQ(OwnStatus().replicas_size(), replicas);
 }
 
+// The run: a node starts again, and its port is open before it has begun. A peer dials it, and it
+// said that it serves. Then somebody asks for its status, which looked into a map that is not
+// there.
+TEST_F(EarlyPeers, DoNotMakeANodeServeThatHasNotBegun) {
+  proto::PeerMessage message;
+  *message.mutable_bootstrap_record() = identity_.stored.record();
+  Make();
+  process_->node->OnConnected(Peer(2), /*has_record=*/true);
+  EXPECT_THAT(OwnStatus().waiting_for(), testing::HasSubstr("starting"));
+  process_->node->OnMessage(Peer(2), env::Lane::kLiveness, message.SerializeAsString());
+  EXPECT_THAT(OwnStatus().waiting_for(), testing::HasSubstr("starting"));
+}
+
 // /readyz and the tools take an empty line for "it serves".
 TEST_F(BeginTest, SaysWhatItWaitsForUntilItsReplicasAreLoaded) {
   Make(/*in_order=*/false);
