@@ -103,6 +103,12 @@ void Node::Handle(std::vector<Incoming> batch) {
         time_of_day = services_.wall->Now();
       }
       const Status status = CheckRights(AccessOf(known), *incoming.who, request, time_of_day);
+      if (known == nullptr && status.code() == Code::kPermissionDenied) {
+        incoming.reply(wire::ErrorResponse(
+            Status(Code::kUnavailable,
+                   "the node does not know yet what the cluster grants (ask another node)")));
+        continue;
+      }
       if (!status.ok()) {
         denials_.Note(status.message(), now);
         incoming.reply(wire::ErrorResponse(status));
@@ -116,7 +122,9 @@ void Node::Handle(std::vector<Incoming> batch) {
       continue;
     }
     if (!serving) {
-      incoming.reply(wire::ErrorResponse(Status(Code::kUnavailable, waiting_for_.Get())));
+      std::string why = waiting_for_.Get();
+      if (why.empty()) why = "the node is starting or stopping (ask another node)";
+      incoming.reply(wire::ErrorResponse(Status(Code::kUnavailable, std::move(why))));
       continue;
     }
     if (request.has_get_map()) {

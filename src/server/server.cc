@@ -11,6 +11,7 @@
 #include "node/bootstrap.h"
 #include "ringfort/limits.h"
 #include "server/loop_plan.h"
+#include "wire/id_codec.h"
 
 namespace ringfort::server {
 namespace {
@@ -283,6 +284,11 @@ net::LocalIdentity Server::Identity() const {
   if (const node::MapHolder::Map map = node_->map(); map != nullptr) {
     identity.cluster_level = map->feature_level;
     identity.cluster_release = map->feature_release;
+  } else if (dir_->identity().has_record()) {
+    // The port is open before the node begins. Who is let in then is not looked at again.
+    const auto id = wire::DecodeId<ClusterId>(dir_->identity().record().cluster_id(), "cluster id");
+    if (id.ok()) identity.cluster_id = *id;  // Else the node ends as it begins.
+    identity.has_record = true;
   }
   for (const proto::Life& life : dir_->identity().lineage().lives()) {
     identity.lineage.push_back({BootNumber(life.boot()), life.nonce()});

@@ -237,9 +237,9 @@ TEST_F(EarlyPeers, ARecordBeforeTheStartBeginsTheNodeOnce) {
   EXPECT_EQ(OwnStatus().replicas_size(), replicas);
 }
 
-// The run: a node starts again, and its port is open before it has begun. A peer dials it, and it
-// said that it serves. Then somebody asks for its status, which looked into a map that is not
-// there.
+// The run: a node starts again, and its port is open before it has begun. A peer hands it the
+// record, and it said that it serves. Then somebody asks for its status, which looked into a map
+// that is not there.
 TEST_F(EarlyPeers, DoNotMakeANodeServeThatHasNotBegun) {
   proto::PeerMessage message;
   *message.mutable_bootstrap_record() = identity_.stored.record();
@@ -248,6 +248,26 @@ TEST_F(EarlyPeers, DoNotMakeANodeServeThatHasNotBegun) {
   EXPECT_THAT(OwnStatus().waiting_for(), testing::HasSubstr("starting"));
   process_->node->OnMessage(Peer(2), env::Lane::kLiveness, message.SerializeAsString());
   EXPECT_THAT(OwnStatus().waiting_for(), testing::HasSubstr("starting"));
+}
+
+// The run: his right is a grant, and a denial is final for a client.
+TEST_F(BeginTest, DeniesNothingBeforeItKnowsTheGrants) {
+  Make();
+  const auto ask = [this] {
+    std::vector<Incoming> requests(1);
+    requests[0].request.mutable_meta()->mutable_change_access();
+    requests[0].who = std::make_shared<auth::Identity>(auth::Identity{.name = "ada"});
+    Code code = Code::kOk;
+    requests[0].reply = [&code](const proto::Response& response) {
+      code = wire::DecodeStatus(response.error()).code();
+    };
+    process_->node->Handle(std::move(requests));
+    return code;
+  };
+  EXPECT_EQ(ask(), Code::kUnavailable);
+  process_->node->Start();
+  process_->loop.RunTasks();
+  EXPECT_EQ(ask(), Code::kPermissionDenied);
 }
 
 // /readyz and the tools take an empty line for "it serves".
