@@ -31,6 +31,10 @@ void Node::Begin(const proto::BootstrapRecord& record) {
   replicas_.Load(record, [this](const Status& status) {
     if (stopped_ && status.code() == Code::kCancelled) return;
     if (!status.ok()) return services_.on_fatal(status);
+    if (!identity_.get().replicas_made()) {  // The loader has stored that.
+      identity_.edit()->set_replicas_made(true);
+      if (old_copy_) identity_.Save();
+    }
     AwaitIntroductions();
   });
 }
@@ -62,7 +66,6 @@ void Node::MakeParts() {
 }
 
 void Node::Run() {
-  identity_.edit()->set_replicas_made(true);
   running_ = true;
   replicas_.Run();
   StoreStarts(peers_.connected());  // With what changed in the identity.

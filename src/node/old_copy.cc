@@ -53,7 +53,8 @@ void Node::OnOldCopy(NodeId by, const std::string& why) {
       "is kept beside, and they fill the node again; if the directories of all nodes were put back "
       "from copies, run `ringfortd --data_dir=DIR --accept_old_copies` on each of them, stopped)");
   identity_.edit()->mutable_lineage()->set_refused_by(by.value());
-  identity_.Save();
+  // While the first replicas are made the loader writes the identity: Begin saves it after that.
+  if (!identity_.get().has_record() || identity_.get().replicas_made()) identity_.Save();
   EndReplicas([](const std::vector<LogCut>&) {});
 }
 

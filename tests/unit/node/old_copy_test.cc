@@ -165,6 +165,19 @@ TEST_F(OldCopyTest, WhoIsAnOldCopyTakesPartInNothingAndSaysSo) {
   EXPECT_TRUE(fatal_.ok());
 }
 
+// The run: the copy was made before the first replicas. Their loader stores the identity as it was
+// before the refusal, and the next start does not wait for the peer that knows.
+TEST_F(OldCopyTest, ARefusalWhileTheFirstReplicasAreMadeIsKept) {
+  introduces_ = false;
+  log_pool_is_free_ = true;
+  Start(/*in_order=*/false);
+  process_->node->OnOldCopy(NodeId(2), "node 1 shows boot 1");
+  process_->loop.RunTasks();
+  while (process_->pool.RunNewest()) process_->loop.RunTasks();
+  EXPECT_EQ(identity_.stored.lineage().refused_by(), 2U);
+  EXPECT_TRUE(identity_.stored.replicas_made());
+}
+
 TEST_F(OldCopyTest, SoDoesOneThatRunsAlready) {
   Start();
   process_->node->OnOldCopy(NodeId(2), "node 1 shows boot 1");
