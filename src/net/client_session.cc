@@ -60,9 +60,10 @@ class ClientSession final : public Connection::Handler,
  public:
   ClientSession(ListenerShared* shared, std::shared_ptr<Connection> connection,
                 std::shared_ptr<Place> place, Place::Kind kind,
-                std::shared_ptr<const auth::Identity> who)
+                std::shared_ptr<const auth::Identity> who, ClusterId unchecked)
       : shared_(shared),
         who_(std::move(who)),
+        unchecked_(unchecked),
         place_(std::move(place)),
         has_operators_place_(kind == Place::Kind::kOperator),
         connection_(std::move(connection)),
@@ -87,6 +88,8 @@ class ClientSession final : public Connection::Handler,
  private:
   /// Takes of waiting_ what may pass. False: nothing is to be read now, and GoOn will be called.
   bool TakeWaiting();
+  /// What the hello could not tell, once the node is in a cluster: why the client has to go.
+  std::optional<CloseReason> CheckCluster();
   /// False: GoOn will be called.
   bool MayPass(const wire::Frame& request, MonotonicTime now);
   void GoOnAfter(Duration wait);
@@ -113,6 +116,7 @@ class ClientSession final : public Connection::Handler,
   ListenerShared* const shared_;
   /// Of the loop's thread.
   std::shared_ptr<const auth::Identity> who_;
+  ClusterId unchecked_;
   const std::shared_ptr<Place> place_;
   bool has_operators_place_;
   MonotonicTime promote_after_ = kNever;
@@ -159,9 +163,21 @@ void ClientSession::GoOnAfter(Duration wait) {
               });
 }
 
+std::optional<CloseReason> ClientSession::CheckCluster() {
+  if (unchecked_.empty()) return std::nullopt;
+  const LocalIdentity local = shared_->hooks.identity();
+  if (local.cluster_id.empty()) return std::nullopt;
+  Status status = CheckHello(MakeClientHello("", std::exchange(unchecked_, {})), local);
+  if (status.ok()) return std::nullopt;
+  Count(&shared_->counters.closed_wrong_cluster);
+  shared_->hooks.on_event("closed the connection from " + connection_->remote() + ": " +
+                          status.ToString());
+  return CloseReason{Kind::kOwner, std::move(status)};
+}
+
 bool ClientSession::TakeWaiting() {
   const MonotonicTime now = connection_->loop()->Now();
-  std::optional<CloseReason> end;
+  std::optional<CloseReason> end = CheckCluster();
   for (; !waiting_.empty() && !end; waiting_ = waiting_.subspan(1)) {
     const wire::Frame& frame = waiting_.front();
     if (frame.type == wire::FrameType::kGoodbye) {
@@ -383,13 +399,11 @@ void ClientSession::OnClosed(const CloseReason& reason) {
 
 }  // namespace
 
-std::shared_ptr<Connection::Handler> MakeClientSession(ListenerShared* shared,
-                                                       std::shared_ptr<Connection> connection,
-                                                       std::shared_ptr<Place> place,
-                                                       Place::Kind kind,
-                                                       std::shared_ptr<const auth::Identity> who) {
+std::shared_ptr<Connection::Handler> MakeClientSession(
+    ListenerShared* shared, std::shared_ptr<Connection> connection, std::shared_ptr<Place> place,
+    Place::Kind kind, std::shared_ptr<const auth::Identity> who, ClusterId unchecked) {
   return std::make_shared<ClientSession>(shared, std::move(connection), std::move(place), kind,
-                                         std::move(who));
+                                         std::move(who), unchecked);
 }
 
 void JudgeClientOffLoop(ListenerShared* shared, std::shared_ptr<Connection> connection,

@@ -12,12 +12,11 @@
 namespace ringfort::net {
 
 /// The handler of a connection whose hello was a client's, on its loop. `who` is null where nobody
-/// has to say who he is. `shared` outlives the connection's life.
-std::shared_ptr<Connection::Handler> MakeClientSession(ListenerShared* shared,
-                                                       std::shared_ptr<Connection> connection,
-                                                       std::shared_ptr<Place> place,
-                                                       Place::Kind kind,
-                                                       std::shared_ptr<const auth::Identity> who);
+/// has to say who he is. `unchecked`: the cluster that the client named while the node was in none;
+/// else empty. `shared` outlives the connection's life.
+std::shared_ptr<Connection::Handler> MakeClientSession(
+    ListenerShared* shared, std::shared_ptr<Connection> connection, std::shared_ptr<Place> place,
+    Place::Kind kind, std::shared_ptr<const auth::Identity> who, ClusterId unchecked);
 
 /// Null: nobody has to say who he is.
 using Judged = Result<std::shared_ptr<const auth::Identity>>;

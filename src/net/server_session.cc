@@ -11,6 +11,7 @@
 #include "net/client_session.h"
 #include "net/connection.h"
 #include "net/session_end.h"
+#include "wire/id_codec.h"
 
 namespace ringfort::net {
 namespace {
@@ -130,6 +131,8 @@ class Unidentified final : public Connection::Handler,
   /// Of a node that is to prove that it has the secret: its hello, and what was said so far.
   std::optional<PeerHello> challenged_;
   std::string said_;
+  /// The cluster that a client named while the node was in none.
+  ClusterId unchecked_;
 };
 
 void Unidentified::OnOpen(const std::shared_ptr<Connection>& connection) {
@@ -199,6 +202,9 @@ void Unidentified::TakeProof(const wire::Frame& frame) {
 }
 
 void Unidentified::TakeClient(proto::Hello hello, const LocalIdentity& local) {
+  if (local.cluster_id.empty()) {  // CheckHello has read it.
+    unchecked_ = *wire::DecodeId<ClusterId>(hello.cluster_id(), "a cluster id");
+  }
   if (hello.token().empty() || !connection_->encrypted()) {  // No signature is checked.
     return OnJudged(local,
                     JudgeClient(shared_->hooks.trust, *connection_, hello, local.cluster_name));
@@ -241,7 +247,7 @@ void Unidentified::WelcomeClient(const LocalIdentity& local,
   }
   Count(&shared_->counters.client_connections);
   const std::shared_ptr<Connection> connection = std::exchange(connection_, nullptr);
-  auto session = MakeClientSession(shared_, connection, place_, *kind, std::move(who));
+  auto session = MakeClientSession(shared_, connection, place_, *kind, std::move(who), unchecked_);
   WelcomeOf(local, proto::Hello::CLIENT).SendOn(connection.get());
   connection->set_handler(std::move(session));
   connection->Flush();  // Not behind the client's other connections.

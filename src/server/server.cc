@@ -285,7 +285,7 @@ net::LocalIdentity Server::Identity() const {
     identity.cluster_level = map->feature_level;
     identity.cluster_release = map->feature_release;
   } else if (dir_->identity().has_record()) {
-    // The port is open before the node begins. Who is let in then is not looked at again.
+    // The port is open before the node begins, and its directory knows the cluster already.
     const auto id = wire::DecodeId<ClusterId>(dir_->identity().record().cluster_id(), "cluster id");
     if (id.ok()) identity.cluster_id = *id;  // Else the node ends as it begins.
     identity.has_record = true;

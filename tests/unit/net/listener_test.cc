@@ -73,7 +73,11 @@ class ListenerTest : public testing::Test {
   void Open(const ListenerOptions& options = {}) { OpenOn({&first_, &second_}, options); }
   void OpenOn(std::vector<EventLoop*> loops, const ListenerOptions& options = {}) {
     ListenerHooks hooks;
-    hooks.identity = NodeOne;
+    hooks.identity = [this] {
+      LocalIdentity local = NodeOne();
+      if (!in_a_cluster_) local.cluster_id = {};
+      return local;
+    };
     hooks.requests = &requests_;
     hooks.peers = &gate_;
     hooks.on_event = [this](const std::string& line) { events_.Put(line); };
@@ -83,9 +87,9 @@ class ListenerTest : public testing::Test {
   }
 
   /// A client past its handshake.
-  std::unique_ptr<RawSocket> Client(const char* from = "127.0.0.1") {
+  std::unique_ptr<RawSocket> Client(const char* from = "127.0.0.1", ClusterId cluster = {}) {
     auto socket = std::make_unique<RawSocket>(listener_->port(), from);
-    socket->WriteFrame(FrameType::kHello, 0, MakeClientHello("local", {}));
+    socket->WriteFrame(FrameType::kHello, 0, MakeClientHello("local", cluster));
     FrameType type{};
     std::uint64_t id = 0;
     proto::HelloReply reply;
@@ -151,6 +155,7 @@ class ListenerTest : public testing::Test {
 
   EventLoop first_;
   EventLoop second_;
+  std::atomic<bool> in_a_cluster_ = true;
   HeldRequests requests_;
   OpenGate gate_{&first_};
   Mailbox<std::string> events_;
@@ -335,6 +340,24 @@ TEST_F(ListenerTest, AnotherClusterIsToldSo) {
   EXPECT_EQ(socket.ReadGoodbye(), Code::kWrongCluster);
   EXPECT_EQ(listener_->counters().closed_wrong_cluster, 1U);
   EXPECT_NE(events_.Next()->find("cluster 'other'"), std::string::npos);
+}
+
+// The run: all directories are wiped. A client of before dials a node that waits for the others,
+// and then reads from the new cluster as if it were his.
+TEST_F(ListenerTest, WhoCameBeforeTheClusterIsCheckedOnceThereIsOne) {
+  in_a_cluster_ = false;
+  Open();
+  const auto stranger = Client("127.0.0.1", ClusterId{2, 2});
+  const auto own = Client("127.0.0.1", NodeOne().cluster_id);
+  stranger->WriteFrame(FrameType::kRequest, 1, RequestOfShard(1));
+  EXPECT_EQ(requests_.held.Next()->request.shard(), 1U) << "he may ask what the node waits for";
+
+  in_a_cluster_ = true;
+  stranger->WriteFrame(FrameType::kRequest, 2, RequestOfShard(2));
+  EXPECT_EQ(stranger->ReadGoodbye(), Code::kWrongCluster);
+  EXPECT_EQ(listener_->counters().closed_wrong_cluster, 1U);
+  own->WriteFrame(FrameType::kRequest, 1, RequestOfShard(3));
+  EXPECT_EQ(requests_.held.Next()->request.shard(), 3U);
 }
 
 TEST_F(ListenerTest, RubbishIsAnsweredCountedAndSurvived) {
