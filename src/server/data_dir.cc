@@ -75,6 +75,14 @@ bool IsShared(const std::string& dir) {
   return false;
 }
 
+/// Whether nothing stands at the place of a store, or only a new disk that is mounted for it.
+bool IsUnused(const std::filesystem::path& store, StoreKind kind) {
+  std::error_code error;
+  if (!std::filesystem::exists(store, error)) return !error;
+  const Result<std::string> why = WhyAbsent(store, kind);
+  return why.ok() && *why == kIsEmpty && !IsShared(store.parent_path());
+}
+
 Incarnation DrawIncarnation() {
   Incarnation drawn;
   while (drawn.empty()) drawn = Incarnation{Draw(), Draw()};
@@ -153,7 +161,7 @@ Status DataDir::LoadIdentity(NodeId node, const std::string& cluster_name) {
   auto stored = wal::LoadBlob(identity_file());
   if (!stored.ok()) return stored.status();
   if (!stored->has_value()) {
-    if (std::filesystem::exists(log_dir()) || std::filesystem::exists(data_dir())) {
+    if (!IsUnused(log_dir(), StoreKind::kLog) || !IsUnused(data_dir(), StoreKind::kData)) {
       return Status(
           Code::kCorruption,
           path_ +

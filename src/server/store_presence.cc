@@ -49,7 +49,7 @@ Result<std::string> WhyAbsent(const std::string& path, StoreKind kind) {
     empty = empty && entry->path().filename() == "lost+found";
   }
   if (error) return CannotLook(path, error);
-  if (empty) return std::string("is empty");
+  if (empty) return std::string(kIsEmpty);
   return std::string("holds other files, and no ") + (kind == StoreKind::kLog ? "log" : "data");
 }
 

@@ -11,6 +11,9 @@ namespace ringfort::server {
 
 enum class StoreKind : std::uint8_t { kLog, kData };
 
+/// What WhyAbsent says of a directory that holds nothing, or only `lost+found`.
+inline constexpr char kIsEmpty[] = "is empty";
+
 /// Why no store of that kind stands at `path`, in words that follow the path: "is empty", "is a
 /// link to X, where nothing is". Empty when one does, whole or damaged. kIoError where the place
 /// cannot be looked at. Reads names only.

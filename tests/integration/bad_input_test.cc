@@ -218,7 +218,7 @@ TEST_F(BadInput, WhatBelongsToOthersKeepsItsMode) {
   constexpr auto kOpen = fs::perms::owner_all | fs::perms::others_read | fs::perms::others_exec;
   const fs::path var = scratch_.path() / "var";
   const fs::path shared = cluster_.data_dir(1);
-  for (const fs::path& dir : {var, var / "log", shared, shared / "usr"}) {
+  for (const fs::path& dir : {var, var / "log", var / "lib", shared, shared / "usr"}) {
     fs::create_directory(dir);
     fs::permissions(dir, kOpen);
   }

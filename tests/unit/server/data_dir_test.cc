@@ -56,6 +56,24 @@ TEST_F(DataDirTest, OnlyItsOwnUserWorksOnAStoppedNode) {
   EXPECT_THAT(DataDir::OpenStopped(dir).status().message(), HasSubstr("runs as user 4711"));
 }
 
+// The run: a disk for the log is mounted before the first start, and the node says that its
+// identity is gone.
+TEST_F(DataDirTest, ANewOneMayHaveEmptyDisksForItsStores) {
+  const fs::path dir = scratch_ / "node";
+  for (const fs::path& each : {dir, dir / "log", dir / "log/lost+found", dir / "data"}) {
+    fs::create_directory(each);
+    fs::permissions(each, fs::perms::owner_all);
+  }
+  for (const fs::path& foreign : {dir / "log/syslog", dir / "data/CURRENT", dir / "lib"}) {
+    fs::create_directory(foreign);
+    EXPECT_EQ(Open().status().code(), Code::kCorruption) << foreign;
+    fs::remove(foreign);
+  }
+  const auto opened = Open();
+  ASSERT_TRUE(opened.ok()) << opened.status().ToString();
+  EXPECT_FALSE((*opened)->has_stores());
+}
+
 // The run: it starts, nobody hears it, and the operator waits.
 TEST_F(DataDirTest, OfANodeThatWasRemovedIsRefused) {
   StoreMapWhereRemoved(3);
