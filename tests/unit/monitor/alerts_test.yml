@@ -26,7 +26,7 @@ tests:
           - exp_labels: {instance: a}
             exp_annotations:
               summary: "3 shards on a have no primary"
-              runbook: "Reads and writes of these shards wait. ringfortctl doctor says which nodes they lack."
+              runbook: "Reads and writes of these shards wait; for the meta group, repairs and changes of the cluster do. ringfortctl doctor says which nodes they lack."
       - eval_time: 30s
         alertname: RingfortCommitStuck
         exp_alerts:
