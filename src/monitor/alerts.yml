@@ -33,7 +33,10 @@ groups:
           summary: "{{ $labels.instance }} refuses puts: its disk is full"
           runbook: "Make room, delete entries, or add a node: ringfortctl node --help."
       - alert: RingfortDiskFillsUp
-        expr: predict_linear(ringfort_disk_free_bytes[1h], 6 * 3600) < ringfort_disk_reserve_bytes
+        # The disk with the least room may be a small one for the log, which does not grow.
+        expr: >-
+          predict_linear(ringfort_disk_free_bytes[1h], 6 * 3600) < ringfort_disk_reserve_bytes
+          or predict_linear(ringfort_disk_spare_bytes[1h], 6 * 3600) < 0
         for: 30m
         annotations:
           summary: "the disk of {{ $labels.instance }} is full within six hours"

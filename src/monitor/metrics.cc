@@ -112,6 +112,8 @@ constexpr std::array kNamed{
           true},
     Named{"moves", "ringfort_moves", "Shards that move, or wait for that, by that map.", nullptr,
           true},
+    Named{"disk_spare_bytes", "ringfort_disk_spare_bytes",
+          "What the disk of the data has free above its reserve.", nullptr, true},
     Named{"requests_limited", "ringfort_requests_limited_total",
           "How often a client over its limit had to wait, or was refused."},
     Named{"requests_overloaded", "ringfort_requests_overloaded_total",

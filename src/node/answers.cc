@@ -234,6 +234,7 @@ void Node::FillStatus(proto::NodeStatus* status) const {
     Count(name, value, status);
   };
   for (const auto& [name, value] : refusals_.Counters()) count(name, value);
+  count("disk_spare_bytes", disk_.spare_bytes());
   count("requests_denied", denials_.total());
   count("leader_changes", role_news_.taken_total());
   std::uint64_t elections_lost = 0;

@@ -41,6 +41,21 @@ tests:
             exp_annotations:
               summary: "a refuses puts: its disk is full"
               runbook: "Make room, delete entries, or add a node: ringfortctl node --help."
+  # A large disk for the data fills up beside a small one for the log; on b it grows slowly.
+  - interval: 1m
+    input_series:
+      - {series: 'ringfort_disk_free_bytes{instance="a"}', values: '5000x120'}
+      - {series: 'ringfort_disk_reserve_bytes{instance="a"}', values: '1000x120'}
+      - {series: 'ringfort_disk_spare_bytes{instance="a"}', values: '30000-100x120'}
+      - {series: 'ringfort_disk_spare_bytes{instance="b"}', values: '30000-10x120'}
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: RingfortDiskFillsUp
+        exp_alerts:
+          - exp_labels: {instance: a}
+            exp_annotations:
+              summary: "the disk of a is full within six hours"
+              runbook: "Make room, or add a node, before puts are refused."
   - interval: 1m
     input_series:
       - {series: 'ringfort_disk_free_bytes{instance="a"}', values: '100000-100x120'}

@@ -40,6 +40,7 @@ proto::NodeStatus SomeStatus() {
                            "snapshot_bytes_sent",
                            "map_version",
                            "moves",
+                           "disk_spare_bytes",
                            "requests_limited",
                            "requests_overloaded",
                            "requests_unreadable",
