@@ -74,7 +74,9 @@ TEST_P(HostilePeersTest, HarmNobodyElse) {
   const Outcome outcome = RunWorld(options);
   for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
   EXPECT_GT(outcome.writes, 500U);
-  EXPECT_GT(outcome.lies, 500U);
+  EXPECT_GT(outcome.lies.of_members + outcome.lies.of_strangers, 500U);
+  EXPECT_GT(outcome.lies.of_members, 100U);
+  EXPECT_GT(outcome.lies.of_strangers, 100U);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HostilePeersTest, testing::Range<std::uint64_t>(1, 9));
@@ -103,6 +105,21 @@ TEST_P(OtherDisksTest, WhatADiskRefusesIsWrittenLater) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OtherDisksTest, testing::Range<std::uint64_t>(1, 5));
+
+class UpgradeTest : public ClusterTest {};
+
+// The parameter is the level of the older release, and the seed [release.level].
+TEST_P(UpgradeTest, NothingNewerIsWrittenBeforeAllKnowIt) {
+  WorldOptions options = Options(GetParam());
+  options.old_level = FeatureLevel(static_cast<std::uint32_t>(GetParam()));
+  std::cout << "again: " << RepeatCommand(options) << std::endl;
+  const Outcome outcome = RunWorld(options);
+  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
+  EXPECT_GT(outcome.writes, 500U);
+}
+
+INSTANTIATE_TEST_SUITE_P(Levels, UpgradeTest,
+                         testing::Range<std::uint64_t>(1, features::kNewest.value()));
 
 // The short run that fuzzers take.
 constexpr std::uint32_t kHearingNodes = 3;
@@ -138,6 +155,12 @@ std::vector<std::string> ForgedAppends() {
 
 TEST(HeardLiesTest, HarmNobodyWhenTamed) {
   EXPECT_EQ(Hear(ForgedAppends(), Speaker::kTamedPeers).wrong, std::vector<std::string>());
+}
+
+TEST(HeardLiesTest, AreNotLetPastTheTamingByAPartThatCannotBeRead) {
+  std::vector<std::string> lies = ForgedAppends();
+  for (std::string& lie : lies) lie += "\x12\x01\xff";
+  EXPECT_EQ(Hear(lies, Speaker::kTamedPeers).wrong, std::vector<std::string>());
 }
 
 // So lies reach the shards, and the run notices harm.

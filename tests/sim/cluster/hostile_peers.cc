@@ -6,6 +6,7 @@
 #include "sim/loops.h"
 #include "tests/sim/cluster/lies.h"
 #include "wire/id_codec.h"
+#include "wire/raft_batch.h"
 
 namespace ringfort::sim {
 
@@ -52,7 +53,7 @@ void HostilePeers::Start() {
 }
 
 void HostilePeers::Next() {
-  const Duration most = random_.OneIn(10) ? 500ms : 20ms;
+  const Duration most = random_.OneIn(50) ? 500ms : 10ms;
   events_->After(Between(random_, 100us, most), nullptr, "lie", [this] {
     if (stopped_) return;
     Lie();
@@ -79,7 +80,7 @@ void HostilePeers::MoveToNowhere(const SimulatedNode& node) {
     join->set_incarnation(wire::EncodeId(node.incarnation()));
     join->set_address("nowhere:1");
     join->set_weight(1);
-    join->set_knows_level(1);
+    join->set_knows_level(features::kNewest.value());
     batch[0].request.set_timeout_ms(1000);
     batch[0].reply = [](const proto::Response& /*response*/) {};
     asked->node().Handle(std::move(batch));
@@ -90,7 +91,6 @@ void HostilePeers::Lie() {
   SimulatedNode& victim = *(*nodes_)[random_.Below(nodes_->size())];
   if (random_.OneIn(50)) return MoveToNowhere(victim);
   const std::string message = NextMessage();
-  ++said_;
   if (!victim.running()) return;
   if (victim.id() == faulty_ || random_.OneIn(3)) {
     SayAsStranger(victim.id(), message);
@@ -100,7 +100,6 @@ void HostilePeers::Lie() {
 }
 
 void HostilePeers::SayToAll(const std::string& bytes, bool tamed) {
-  ++said_;
   for (const auto& victim : *nodes_) {
     if (!victim->running()) continue;
     if (victim->id() != faulty_) SayAsMember(victim->id(), bytes, tamed);
@@ -116,6 +115,8 @@ void HostilePeers::SayAsMember(NodeId to, std::string_view bytes, bool tamed) {
     const bool begins = message.has_bootstrap_answer() || message.has_bootstrap_record();
     if (begins && !(*nodes_)[to.value() - 1]->node().has_record()) return;
     said = Tame(std::move(message), random_).SerializeAsString();
+  } else if (tamed && wire::IsBatch(bytes) && wire::SplitBatch(bytes).ok()) {
+    return;  // A node skips the parts that protobuf cannot read, and would believe the rest.
   }
   const env::Lane lane = random_.OneIn(2) ? env::Lane::kLiveness : env::Lane::kBulk;
   network_->Forge(faulty_, to, lane, std::move(said));

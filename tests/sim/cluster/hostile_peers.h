@@ -31,8 +31,6 @@ class HostilePeers {
   /// Every node that runs hears it now: from the faulty member, and from a stranger. Not
   /// `tamed`: the member says it as it is, may be believed, and may do harm.
   void SayToAll(const std::string& bytes, bool tamed);
-  /// How much was said.
-  [[nodiscard]] std::uint64_t said() const { return said_; }
 
  private:
   void Next();
@@ -54,7 +52,6 @@ class HostilePeers {
     std::uint64_t heard = 0;
   };
   std::map<std::string, Kind> overheard_;
-  std::uint64_t said_ = 0;
   bool stopped_ = false;
 };
 

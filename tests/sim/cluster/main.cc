@@ -22,6 +22,7 @@
 
 #include <google/protobuf/stubs/logging.h>
 
+#include "features/features.h"
 #include "tests/sim/cluster/faults.h"
 #include "tests/sim/cluster/world.h"
 
@@ -43,6 +44,8 @@ DEFINE_bool(relaxed, false,
 DEFINE_bool(
     last_byte, false,
     "an exhausted disk refuses the node's identity, snapshots, and flushes that cut the log");
+DEFINE_uint32(old_level, 0,
+              "every run is an upgrade from this feature level; 0: a third of them, from level 0");
 DEFINE_string(only, "",
               "only this fault happens, again and again, such as kill or betray (a wrong name "
               "gives the list)");
@@ -116,7 +119,7 @@ class Progress {
     moves_ += outcome.moves;
     repairs_ += outcome.repairs;
     begun_anew_ += outcome.begun_anew;
-    lies_ += outcome.lies;
+    lies_ += outcome.lies.of_members + outcome.lies.of_strangers;
   }
   /// A line that replaces itself on a terminal, one every few seconds elsewhere.
   void Show() {
@@ -187,6 +190,7 @@ class Runs {
     options.hostile = FLAGS_hostile;
     options.relaxed = FLAGS_relaxed;
     options.last_byte = FLAGS_last_byte;
+    options.old_level = ringfort::FeatureLevel(FLAGS_old_level);
     options.only = FLAGS_only;
     options.stop_at_first = FLAGS_stop;
     options.trace = FLAGS_trace;
@@ -221,6 +225,9 @@ int main(int argc, char** argv) {
   Runs runs(Numbers("nodes", FLAGS_nodes, 1, 50), Numbers("spares", FLAGS_spares, 0, 50));
   CheckFault(FLAGS_only);
   if (FLAGS_jobs < 1 || FLAGS_jobs > 256) RefuseFlag("jobs", std::to_string(FLAGS_jobs), 1, 256);
+  if (const std::uint32_t most = ringfort::features::kNewest.value() - 1; FLAGS_old_level > most) {
+    RefuseFlag("old_level", std::to_string(FLAGS_old_level), 0, most);
+  }
   google::protobuf::SetLogHandler(nullptr);  // Hostile peers send malformed texts.
   std::signal(SIGABRT, OnAbort);
   Progress progress(runs.count());

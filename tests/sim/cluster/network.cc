@@ -365,6 +365,7 @@ void Network::Forge(NodeId from, NodeId to, env::Lane lane, std::string message)
   Wire& wire = WireOf(from, to, lane);
   if (wire.link == nullptr || IsCut(from.value(), to.value()) || !wire.held.empty()) return;
   events_->trace.Note(events_->now(), from.value(), "forge", message);
+  ++lies_.of_members;
   Carry(&wire, std::move(message));
 }
 
@@ -379,6 +380,7 @@ void Network::Intrude(const env::PeerIdentity& claimed, NodeId to, std::string m
                    if (IsLinkedToAnother(to, claimed)) return;
                    EndReplaced(port, claimed, nullptr);
                    if (!port->dials.Admit(claimed, env::Lane::kBulk, env::DialNumber())) return;
+                   ++lies_.of_strangers;
                    port->station.events->OnMessage(claimed, env::Lane::kBulk, message);
                  });
 }

@@ -87,6 +87,12 @@ class Network {
   void Forge(NodeId from, NodeId to, env::Lane lane, std::string message);
   /// On a connection of its own, by who claims to be that process.
   void Intrude(const env::PeerIdentity& claimed, NodeId to, std::string message);
+  /// Those that were not dropped at once: on a link that is down, or from a caller who is refused.
+  struct Lies {
+    std::uint64_t of_members = 0;
+    std::uint64_t of_strangers = 0;
+  };
+  [[nodiscard]] Lies lies() const { return lies_; }
 
  private:
   /// One connection, from its hello on.
@@ -184,6 +190,7 @@ class Network {
   std::map<std::pair<NodeId, NodeId>, std::array<Wire, 2>> wires_;
   std::set<std::pair<std::uint32_t, std::uint32_t>> cuts_;
   std::uint64_t redials_ = 0;
+  Lies lies_;
 };
 
 /// One process's side of it.

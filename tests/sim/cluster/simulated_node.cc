@@ -26,9 +26,21 @@ DriftingClock AnyClock(Events* events, Random& random) {
   return {events, Between(random, 0h, 1000h), drift};
 }
 
-/// A command of a level above 0, which may be large.
-bool IsNewer(std::string_view bytes) {
-  return wire::LevelOfCommand(bytes) > FeatureLevel();
+FeatureLevel LevelOf(const raft::Members& members) {
+  return members.format == raft::MembersFormat::kPlain ? FeatureLevel() : features::kMembers1;
+}
+
+/// The level that it takes to read all of it. Commands may be large, and are not decoded.
+FeatureLevel LevelOf(const storage::LogUpdate& update) {
+  FeatureLevel level = update.base ? LevelOf(update.base->members) : FeatureLevel();
+  for (const raft::Entry& entry : update.entries) {
+    if (entry.kind == raft::EntryKind::kMembers) {
+      level = std::max(level, LevelOf(raft::DecodeMembers(entry.data.view()).value()));
+    } else if (entry.kind == raft::EntryKind::kCommand) {
+      level = std::max(level, wire::LevelOfCommand(entry.data.view()));
+    }
+  }
+  return level;
 }
 
 }  // namespace
@@ -221,21 +233,13 @@ FeatureLevel SimulatedNode::Identity::level() {
 }
 
 void SimulatedNode::CheckUnderstands(const storage::LogUpdate& update) {
-  const auto newer = [](const raft::Members& members) {
-    return members.format != raft::MembersFormat::kPlain;
-  };
-  bool wrong = update.base && newer(update.base->members);
-  for (const raft::Entry& entry : update.entries) {
-    wrong = wrong || (entry.kind == raft::EntryKind::kMembers &&
-                      newer(raft::DecodeMembers(entry.data.view()).value()));
-    wrong = wrong || (entry.kind == raft::EntryKind::kCommand && IsNewer(entry.data.view()));
-  }
-  if (!wrong) return;
-  if (knows_ < features::kMembers1) {
+  const FeatureLevel level = LevelOf(update);
+  if (level == FeatureLevel()) return;
+  if (knows_ < level) {
     complain_("feature levels",
               Text(id_) + " was given an entry, or members, that it does not know");
   }
-  if (identity_.level() < features::kMembers1) {
+  if (identity_.level() < level) {
     complain_("feature levels",
               Text(id_) +
                   " stores an entry, or members, of a level that its directory's map, "

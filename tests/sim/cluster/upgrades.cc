@@ -9,16 +9,18 @@ namespace ringfort::sim {
 using namespace std::chrono_literals;  // NOLINT: durations
 
 Upgrades::Upgrades(Events* events, std::vector<std::unique_ptr<SimulatedNode>>* nodes,
-                   Operator* operators, Random random)
+                   Operator* operators, FeatureLevel old, Random random)
     : events_(events),
       nodes_(nodes),
       operator_(operators),
+      old_(old),
       random_(random),
-      mixed_(random_.OneIn(3)) {
+      mixed_(old > FeatureLevel() || random_.OneIn(3)) {
   if (!mixed_) return;
   for (const auto& node : *nodes_) {
-    if (!random_.OneIn(4)) node->Install(FeatureLevel());
+    if (!random_.OneIn(4)) node->Install(old_);
   }
+  if (old_ > FeatureLevel()) nodes_->front()->Install(old_);  // So the cluster begins there.
 }
 
 void Upgrades::Start() {
@@ -37,8 +39,8 @@ void Upgrades::Start() {
 // Mostly forth. A log that was written at a higher level refuses a release that does not know it.
 void Upgrades::ChangeRelease() {
   SimulatedNode& node = *(*nodes_)[random_.Below(nodes_->size())];
-  const bool back = random_.OneIn(4) && node.log().feature_level() == FeatureLevel();
-  node.Install(back ? FeatureLevel() : features::kNewest);
+  const bool back = random_.OneIn(4) && node.log().feature_level() <= old_;
+  node.Install(back ? old_ : features::kNewest);
   if (node.running()) node.Leave();
 }
 

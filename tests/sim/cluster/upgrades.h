@@ -15,9 +15,10 @@ namespace ringfort::sim {
 
 class Upgrades {
  public:
-  /// In the runs of some seeds only; in the others every node is of this release.
+  /// `old`: the level that the older release knows. With 0, in the runs of some seeds only; in the
+  /// others every node is of this release.
   Upgrades(Events* events, std::vector<std::unique_ptr<SimulatedNode>>* nodes, Operator* operators,
-           Random random);
+           FeatureLevel old, Random random);
 
   /// Until Stop, now and then.
   void Start();
@@ -40,6 +41,7 @@ class Upgrades {
   Events* const events_;
   std::vector<std::unique_ptr<SimulatedNode>>* const nodes_;
   Operator* const operator_;
+  const FeatureLevel old_;
   Random random_;
   const bool mixed_;
   bool stopped_ = false;

@@ -67,6 +67,9 @@ std::string RepeatCommand(const WorldOptions& options) {
          " --nodes=" + std::to_string(options.nodes) +
          " --spares=" + std::to_string(options.spares) + (options.hostile ? " --hostile" : "") +
          (options.relaxed ? " --relaxed" : "") + (options.last_byte ? " --last_byte" : "") +
+         (options.old_level == FeatureLevel()
+              ? ""
+              : " --old_level=" + std::to_string(options.old_level.value())) +
          (options.only.empty() ? "" : " --only=" + options.only) + " --trace";
 }
 
@@ -98,7 +101,8 @@ World::World(const WorldOptions& options)
     operator_ = std::make_unique<Operator>(&events_, &nodes_, options_.shards, random_.Fork());
   }
   upgrader_ = std::make_unique<Operator>(&events_, &nodes_, options_.shards, random_.Fork());
-  upgrades_ = std::make_unique<Upgrades>(&events_, &nodes_, upgrader_.get(), random_.Fork());
+  upgrades_ = std::make_unique<Upgrades>(&events_, &nodes_, upgrader_.get(), options_.old_level,
+                                         random_.Fork());
   stranger_ = std::make_unique<Stranger>(
       &events_, &nodes_, options_.shards,
       [this](std::string_view checker, const std::string& what) { Complain(checker, what); },
@@ -212,7 +216,7 @@ Outcome World::End(MonotonicTime began, std::uint64_t counted_until) {
   if (operator_ != nullptr) outcome_.requests_taken = operator_->taken();
   outcome_.moves = watch_.moves().finished();
   outcome_.repairs = watch_.moves().repairs();
-  outcome_.lies = hostile_ == nullptr ? 0 : hostile_->said();
+  outcome_.lies = network_.lies();
   outcome_.simulated = events_.now() - began;
   return outcome_;
 }

@@ -41,6 +41,8 @@ struct WorldOptions {
   bool relaxed = false;
   /// An exhausted disk has no byte left but for the log.
   bool last_byte = false;
+  /// Above 0: the run is an upgrade from that feature level. Else some seeds are, from level 0.
+  FeatureLevel old_level{};
   /// Only this fault happens, one of Faults::Names(); empty: all.
   std::string only = {};
   /// At the end, faults of disks last, and the cluster has to serve in spite of them.
@@ -67,8 +69,8 @@ struct Outcome {
   std::uint64_t repairs = 0;
   /// How many shards an operator has begun anew from one copy.
   std::uint64_t begun_anew = 0;
-  /// How often a peer has lied.
-  std::uint64_t lies = 0;
+  /// How often the faulty member has lied on a connection, and a stranger was heard.
+  Network::Lies lies;
   /// How long the run was, in simulated time.
   Duration simulated{0};
 };
