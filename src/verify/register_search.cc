@@ -69,6 +69,7 @@ void RegisterSearch::Link() {
   });
   wanted_by_.resize(states_.size() + kUnasked + 1);
   written_by_.resize(wanted_by_.size());
+  waiting_marks_.resize(wanted_by_.size());
   is_placed_.resize(calls_.size());
   Random random(1);
   std::uint32_t last = kNone;
@@ -80,6 +81,7 @@ void RegisterSearch::Link() {
       if (call.wants == Wants::kAnything && call.written <= kUnasked) {
         call.spare = call.written == kAbsent ? Spare::kDelete : Spare::kPut;
       }
+      if (call.wants == Wants::kState) waiting_marks_[call.wanted] ^= call.mark;
       unknown_.push_back(index);
       continue;
     }
@@ -105,6 +107,20 @@ void RegisterSearch::Count(const Call& call, int more) {
   } else {
     spares_[static_cast<std::size_t>(call.spare)] += static_cast<std::uint32_t>(more);
   }
+  if (call.unknown && call.wants == Wants::kState) {
+    digest_ ^= LostMarks(call.wanted);
+    waiting_marks_[call.wanted] ^= call.mark;
+    digest_ ^= LostMarks(call.wanted);
+  }
+  if (call.writes) {
+    digest_ ^= LostMarks(call.written);
+    written_by_[call.written] -= static_cast<std::uint32_t>(more);
+    digest_ ^= LostMarks(call.written);
+  }
+}
+
+std::uint64_t RegisterSearch::LostMarks(State state) const {
+  return written_by_[state] == 0 ? waiting_marks_[state] : 0;
 }
 
 void RegisterSearch::Place(std::uint32_t index) {
@@ -112,10 +128,7 @@ void RegisterSearch::Place(std::uint32_t index) {
   placed_.push_back(index);
   is_placed_[index] = true;
   Count(call, 1);
-  if (call.writes) {
-    --written_by_[call.written];
-    state_ = call.written;
-  }
+  if (call.writes) state_ = call.written;
   if (call.unknown) return;
   if (call.wants == Wants::kState) --wanted_by_[call.wanted];
   (call.previous == kNone ? head_ : calls_[call.previous].next) = call.next;
@@ -130,7 +143,6 @@ void RegisterSearch::TakeBack(std::size_t placed) {
     placed_.pop_back();
     is_placed_[index] = false;
     Count(call, -1);
-    if (call.writes) ++written_by_[call.written];
     if (call.unknown) continue;
     if (call.wants == Wants::kState) ++wanted_by_[call.wanted];
     (call.previous == kNone ? head_ : calls_[call.previous].next) = index;
@@ -238,7 +250,8 @@ void RegisterSearch::AddUnknown(const Open& open, std::vector<std::uint32_t>* ca
 
 // 64 bits are enough: two of some million sets share a digest once in a million checks.
 bool RegisterSearch::Remember() {
-  std::vector<Spares>& before = tried_[digest_ ^ Random(state_ + 1).Next()];
+  // Who wants the present state is not lost yet.
+  std::vector<Spares>& before = tried_[digest_ ^ LostMarks(state_) ^ Random(state_ + 1).Next()];
   const auto covers = [](const Spares& less, const Spares& more) {
     return less[0] <= more[0] && less[1] <= more[1];
   };

@@ -67,6 +67,9 @@ class RegisterSearch {
   void Place(std::uint32_t index);
   /// Among those that are placed.
   void Count(const Call& call, int more);
+  /// The marks of the unknown calls that are not placed and want that state, if no call is left
+  /// to write it. Once it is left they can never be placed, so they count as if they were.
+  [[nodiscard]] std::uint64_t LostMarks(State state) const;
   /// Those that fit, and leave the state as it is: what can be done now cannot be hindered later.
   void PlaceWhatChangesNothing();
   void TakeBack(std::size_t placed);
@@ -93,6 +96,8 @@ class RegisterSearch {
   /// By state: how many calls that are not placed want it, and how many write it.
   std::vector<std::uint32_t> wanted_by_;
   std::vector<std::uint32_t> written_by_;
+  /// By state: the marks of the unknown calls that are not placed and want it.
+  std::vector<std::uint64_t> waiting_marks_;
   /// Unknown writes, by their start.
   std::vector<std::uint32_t> unknown_;
 

@@ -275,6 +275,21 @@ TEST(Linearizability, ChecksAHundredThousandCallsInSeconds) {
   EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(60));
 }
 
+// Either of two unknown writes explains each failed comparison: 2^40 ways lead to the last read.
+TEST(Linearizability, DecidesBehindManyUnknownCompareAndSets) {
+  std::vector<RegisterCall> calls;
+  for (int i = 0; i < 40; ++i) {
+    const std::string value = "v" + std::to_string(i);
+    calls.push_back(Put(10 * i, 10 * i + 1, value));
+    calls.push_back(Cas(10 * i + 2, 10 * i + 3, value, value + "a", true, Outcome::kUnknown));
+    calls.push_back(Put(10 * i + 2, 10 * i + 3, value + "b", Outcome::kUnknown));
+    calls.push_back(Cas(10 * i + 4, 10 * i + 5, value, value + "c", false));
+  }
+  EXPECT_EQ(CheckRegister(calls, 100'000), Verdict::kLinearizable);
+  calls.push_back(Get(1000, 1001, std::nullopt));
+  EXPECT_EQ(CheckRegister(calls, 100'000), Verdict::kViolation);
+}
+
 TEST(Linearizability, TheProofIsShort) {
   std::vector<RegisterCall> calls;
   for (int i = 0; i < 100; ++i) {
