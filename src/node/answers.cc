@@ -38,11 +38,11 @@ void Count(const std::string& name, std::uint64_t value, proto::NodeStatus* stat
 }
 
 /// What a look at the whole replica would show, but for its load and how far it is.
-std::uint64_t DigestOf(const replica::Replica& replica) {
+std::uint64_t DigestOf(const replica::Replica& replica, MonotonicTime now) {
   std::string bytes;
   for (const std::uint64_t part :
        {std::uint64_t{replica.shard().value()}, std::uint64_t{replica.self().value()},
-        replica.raft().term().value(), std::uint64_t{replica.raft().primary().value()},
+        replica.raft().term().value(), std::uint64_t{replica.NamedPrimary(now).value()},
         replica.raft().epoch(), static_cast<std::uint64_t>(replica.raft().role()),
         std::uint64_t{replica.raft().MayVote()}, std::uint64_t{replica.raft().serving()},
         std::uint64_t{replica.raft().suspect()}, std::uint64_t{replica.is_damaged()}}) {
@@ -65,9 +65,9 @@ struct Part {
   /// Of the hot keys in `replicas`.
   std::size_t key_bytes = 0;
 
-  void Add(const replica::Replica& replica) {
+  void Add(const replica::Replica& replica, MonotonicTime now) {
     if (replica.raft().HasCaughtUp()) caught_up.push_back(replica.shard());
-    digest += DigestOf(replica);
+    digest += DigestOf(replica, now);
     log_bytes += replica.raft().log().cached_bytes();
     quiesced += replica.IsQuiesced() ? 1 : 0;
     apply_lag = std::max(apply_lag, replica.apply_lag());
@@ -169,7 +169,7 @@ void Node::GatherStatus(const proto::GetNodeStatus& asked, Reply reply) {
       services_.loops.front(), loops.all(),
       [meta = loops.meta_shard(), key_bytes, busiest = asked.busiest()](
           ShardLoop& loop, replica::Replica& replica, Part* part) {
-        part->Add(replica);
+        part->Add(replica, loop.Now());
         if (busiest > 0) return part->AddIfBusy(replica, busiest, loop.Now());
         part->AddStatus(replica, replica.shard() == meta, key_bytes, loop.Now());
       },

@@ -429,6 +429,11 @@ void Replica::Send(std::vector<raft::Message>&& messages, Effects* effects) cons
   }
 }
 
+NodeId Replica::NamedPrimary(MonotonicTime now) const {
+  const bool learns = std::ranges::contains(raft_.members().learners, self(), &raft::Member::id);
+  return learns && !raft_.HasLivePrimary(now) ? NodeId() : NodeOf(raft_.primary());
+}
+
 void Replica::FillStatus(proto::ReplicaStatus* status, MonotonicTime now,
                          std::size_t* hot_key_bytes) {
   using Role = raft::Role;
@@ -439,7 +444,7 @@ void Replica::FillStatus(proto::ReplicaStatus* status, MonotonicTime now,
                    : role == Role::kFollower ? proto::ReplicaStatus::FOLLOWER
                                              : proto::ReplicaStatus::CANDIDATE);
   status->set_term(raft_.term().value());
-  status->set_primary(NodeOf(raft_.primary()).value());
+  status->set_primary(NamedPrimary(now).value());
   status->set_commit(raft_.commit().value());
   status->set_applied(raft_.applied().value());
   status->set_last(raft_.log().last_index().value());

@@ -195,6 +195,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   [[nodiscard]] NodeId NodeOf(ReplicaId id) const;
   /// The nodes of the other members.
   [[nodiscard]] std::vector<NodeId> PeerNodes() const;
+  /// The primary that its status names; 0: none. A voter that misses it shows as a candidate. A
+  /// learner never campaigns, so it names none then.
+  [[nodiscard]] NodeId NamedPrimary(MonotonicTime now) const;
   /// With its hottest keys as far as they fit in `hot_key_bytes`, from which they are subtracted.
   void FillStatus(proto::ReplicaStatus* status, MonotonicTime now, std::size_t* hot_key_bytes);
 

@@ -13,6 +13,16 @@ using namespace std::chrono_literals;  // NOLINT: tests only
 
 constexpr ReplicaId kStale(7);
 
+/// The first entry of a log.
+raft::AppendRequest ChangeTo(raft::Members members) {
+  members.index = LogIndex(1);
+  std::string bytes;
+  raft::AppendMembers(members, &bytes);
+  raft::AppendRequest append;
+  append.entries = {{Term(1), LogIndex(1), raft::EntryKind::kMembers, SharedBytes(bytes)}};
+  return append;
+}
+
 class LeadingReplica : public testing::Test {
  protected:
   LeadingReplica() {
@@ -57,16 +67,32 @@ TEST_F(LeadingReplica, SaysNothingToAMemberNorOnceItStopsLeading) {
   EXPECT_TRUE(world_.told.empty());
 }
 
+TEST(FollowingReplica, ALearnerNamesNoPrimaryThatItMisses) {
+  LoneReplica learner({.node = 3});
+  raft::Members members = learner.replica().raft().members();
+  members.learners.push_back(members.voters.back());
+  members.voters.pop_back();
+  learner.Hear(1, Term(1), ChangeTo(members));
+  learner.Settle();
+  const auto named = [&learner] {
+    proto::ReplicaStatus status;
+    std::size_t no_keys = 0;
+    learner.replica().FillStatus(&status, learner.Now(), &no_keys);
+    EXPECT_EQ(status.role(), proto::ReplicaStatus::LEARNER);
+    return status.primary();
+  };
+  EXPECT_EQ(named(), 1U);
+  learner.Pass(5s);
+  EXPECT_EQ(named(), 0U);
+  learner.replica().OnHeartbeat(NodeId(1), Term(1), learner.Now());
+  EXPECT_EQ(named(), 1U);
+}
+
 TEST(FollowingReplica, AcknowledgesTheEntryThatRemovesItsPrimary) {
   LoneReplica follower({.node = 2});
   raft::Members members = follower.replica().raft().members();
   members.voters.erase(members.voters.begin());
-  members.index = LogIndex(1);
-  std::string bytes;
-  raft::AppendMembers(members, &bytes);
-  raft::AppendRequest append;
-  append.entries = {{Term(1), LogIndex(1), raft::EntryKind::kMembers, SharedBytes(bytes)}};
-  follower.Hear(1, Term(1), append);
+  follower.Hear(1, Term(1), ChangeTo(members));
   follower.Settle();
   ASSERT_EQ(follower.replica().raft().members().voters.size(), 2U);
   const auto sent = follower.TakeMessages();
