@@ -81,8 +81,30 @@ void MemoryLogStore::Apply(Batch* batch) {
 }
 
 void MemoryLogStore::SyncWritten() {
-  for (const Batch& batch : unsynced_) ApplyTo(&synced_, batch);
+  for (const Batch& batch : unsynced_) {
+    if (last_synced_) {
+      ApplyTo(&before_last_, *last_synced_);
+    } else if (may_tear_) {
+      before_last_ = synced_;
+    }
+    if (may_tear_) last_synced_ = batch;
+    ApplyTo(&synced_, batch);
+  }
   unsynced_.clear();
+}
+
+bool MemoryLogStore::WouldTearAVote() const {
+  return CanTear() && std::ranges::any_of(before_last_, [this](const auto& one) {
+           const raft::HardState& before = one.second.hard_state;
+           const raft::HardState& now = synced_.at(one.first).hard_state;
+           return now.vote != ReplicaId() && (now.vote != before.vote || now.term != before.term);
+         });
+}
+
+void MemoryLogStore::TearLastSynced() {
+  RF_CHECK(CanTear());
+  synced_ = std::move(before_last_);
+  last_synced_.reset();
 }
 
 bool MemoryLogStore::NeedsSync(const Batch& batch) const {
@@ -127,7 +149,7 @@ void MemoryLogStore::ApplyTo(Shards* shards, const Batch& batch) {
         shard.entries.push_back({entry, batch.number});
         if (shards == &seen_) Count(batch, entry);
       }
-      if (options_.watch) options_.watch(update, shards == &synced_);
+      if (options_.watch && shards != &before_last_) options_.watch(update, shards == &synced_);
     }
   }
 }
@@ -252,6 +274,7 @@ void MemoryLogStore::ForgetUnsynced(Unsynced fate) {
   queue_.clear();
   chores_ = {};
   in_flight_.reset();
+  last_synced_.reset();  // A start notes what it has found.
   failure_ = Status::Ok();
   process_ = std::make_shared<bool>(true);
 }

@@ -59,6 +59,14 @@ class MemoryLogStore final : public storage::LogStore {
   /// The process or the machine stops. No `done` of before is called any more. Then TakeRecovery
   /// shows what the disk kept.
   void ForgetUnsynced(Unsynced fate);
+  /// From now on the last synced write of a process can be torn. That takes one more copy of all.
+  void AllowTearing() { may_tear_ = true; }
+  /// Whether there is such a write, and whether it holds a vote.
+  [[nodiscard]] bool CanTear() const { return last_synced_.has_value(); }
+  [[nodiscard]] bool WouldTearAVote() const;
+  /// That write is gone from the disk, though it was answered [log.amnesia]. CanTear holds, and
+  /// ForgetUnsynced(kTorn) follows.
+  void TearLastSynced();
   /// Syncs what a relaxed log has answered, and leaves the writes in flight alone.
   void SyncWritten();
   /// Every write from the one in flight on fails with this error.
@@ -153,6 +161,10 @@ class MemoryLogStore final : public storage::LogStore {
   /// Written, in seen_, and not yet in synced_; without their callbacks.
   std::vector<Batch> unsynced_;
   bool torn_ = false;
+  bool may_tear_ = false;
+  /// The last that this process has synced, and the disk without it.
+  std::optional<Batch> last_synced_;
+  Shards before_last_;
   Status failure_;
 
   std::deque<Work> queue_;

@@ -18,15 +18,19 @@ WorldOptions Options(std::uint64_t seed) {
   return options;
 }
 
+Outcome RunChecked(const WorldOptions& options) {
+  std::cout << "again: " << RepeatCommand(options) << std::endl;  // Also where a check aborts.
+  Outcome outcome = RunWorld(options);
+  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
+  EXPECT_GT(outcome.writes, 500U);  // A run in which nothing happens proves nothing.
+  return outcome;
+}
+
 class ClusterTest : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(ClusterTest, KeepsItsPromisesAmidFaultsAndServesAfterThem) {
   const WorldOptions options = Options(GetParam());
-  std::cout << "again: " << RepeatCommand(options) << std::endl;  // Also where a check aborts.
-  const Outcome outcome = RunWorld(options);
-  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
-  // A run in which nothing happens proves nothing.
-  EXPECT_GT(outcome.writes, 500U);
+  const Outcome outcome = RunChecked(options);
   EXPECT_GT(outcome.reads, 500U);
   EXPECT_GT(outcome.states_compared, 100U);
 }
@@ -43,10 +47,7 @@ TEST_P(OperatedClusterTest, KeepsItsPromisesWhileReplicasMove) {
     WorldOptions options = Options(seed);
     options.spares = 7 - options.nodes;
     options.safety_phase = std::chrono::seconds(40);
-    std::cout << "again: " << RepeatCommand(options) << std::endl;
-    const Outcome outcome = RunWorld(options);
-    for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
-    EXPECT_GT(outcome.writes, 500U);
+    const Outcome outcome = RunChecked(options);
     EXPECT_GT(outcome.reads, 500U);
     EXPECT_GT(outcome.states_compared, 100U);
     EXPECT_GT(outcome.requests_taken, 0U);
@@ -70,10 +71,7 @@ TEST_P(HostilePeersTest, HarmNobodyElse) {
   options.hostile = true;
   options.safety_phase = std::chrono::seconds(30);
   options.spares = seed % 4 == 0 ? 2 : 0;
-  std::cout << "again: " << RepeatCommand(options) << std::endl;
-  const Outcome outcome = RunWorld(options);
-  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
-  EXPECT_GT(outcome.writes, 500U);
+  const Outcome outcome = RunChecked(options);
   EXPECT_GT(outcome.lies.of_members + outcome.lies.of_strangers, 500U);
   EXPECT_GT(outcome.lies.of_members, 100U);
   EXPECT_GT(outcome.lies.of_strangers, 100U);
@@ -87,10 +85,7 @@ class OtherDisksTest : public ClusterTest {
     WorldOptions options = Options(GetParam());
     options.*option = true;
     options.spares = GetParam() > 2 ? 2 : 0;
-    std::cout << "again: " << RepeatCommand(options) << std::endl;
-    const Outcome outcome = RunWorld(options);
-    for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
-    EXPECT_GT(outcome.writes, 500U);
+    RunChecked(options);
   }
 };
 
@@ -106,16 +101,25 @@ TEST_P(OtherDisksTest, WhatADiskRefusesIsWrittenLater) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OtherDisksTest, testing::Range<std::uint64_t>(1, 5));
 
+// [log.amnesia]
+TEST(TornLogsTest, LoseNothingWhileOneNodeAtATimeForgetsWhatItHasAnswered) {
+  std::uint64_t votes = 0;  // Not every run loses one.
+  for (const std::uint64_t seed : {2, 3, 4}) {
+    WorldOptions options = Options(seed);
+    options.torn = true;
+    options.spares = seed > 2 ? 2 : 0;
+    votes += RunChecked(options).tears.votes;
+  }
+  EXPECT_GT(votes, 0U);
+}
+
 class UpgradeTest : public ClusterTest {};
 
 // The parameter is the level of the older release, and the seed [release.level].
 TEST_P(UpgradeTest, NothingNewerIsWrittenBeforeAllKnowIt) {
   WorldOptions options = Options(GetParam());
   options.old_level = FeatureLevel(static_cast<std::uint32_t>(GetParam()));
-  std::cout << "again: " << RepeatCommand(options) << std::endl;
-  const Outcome outcome = RunWorld(options);
-  for (const std::string& line : outcome.wrong) ADD_FAILURE() << line;
-  EXPECT_GT(outcome.writes, 500U);
+  RunChecked(options);
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, UpgradeTest,

@@ -15,7 +15,7 @@ using namespace std::chrono_literals;  // NOLINT: durations
 
 Faults::Faults(Events* events, Network* network, std::vector<std::unique_ptr<SimulatedNode>>* nodes,
                std::vector<std::uint32_t> ends, std::function<bool()> whole,
-               std::optional<Duration> repair_after, bool may_wipe, Random random)
+               std::optional<Duration> repair_after, Losses losses, Random random)
     : events_(events),
       network_(network),
       nodes_(nodes),
@@ -25,15 +25,17 @@ Faults::Faults(Events* events, Network* network, std::vector<std::unique_ptr<Sim
       damage_random_(wall_random_.Fork()),
       copy_random_(damage_random_.Fork()),
       betray_random_(Random(wall_random_).Next()),
-      damages_(!copy_random_.OneIn(3)),
+      losses_(losses),
+      damages_(!copy_random_.OneIn(3) && losses != Losses::kLastSyncedWrites),
       pause_max_(Between(random_, 300ms, 3s)),
       whole_(std::move(whole)),
-      wipes_(nodes->size() >= 3 && random_.OneIn(3) && may_wipe),
+      wipes_(nodes->size() >= 3 && random_.OneIn(3) && losses == Losses::kDirectories),
       repair_after_(repair_after) {}
 
 void Faults::Start() {
   Next();
   NextJump();
+  if (losses_ == Losses::kLastSyncedWrites && nodes_->size() >= 3) NextTear(/*was_whole=*/false);
   if (damages_) {
     if (nodes_->size() >= 3) NextDamage();
     return;
@@ -174,6 +176,31 @@ void Faults::NextAbsence() {
   });
 }
 
+void Faults::NextTear(bool was_whole) {
+  events_->After(Between(copy_random_, 0ms, 4ms), nullptr, "tear", [this, was_whole] {
+    if (healed_) return;
+    if (!was_whole) {
+      const auto is_sure = [](const auto& node) { return !node->log().MayHaveForgotten(); };
+      return NextTear(std::ranges::all_of(*nodes_, is_sure) && whole_());
+    }
+    for (const auto& node : *nodes_) {
+      const MemoryLogStore& log = node->log();
+      if (!log.CanTear() || !copy_random_.OneIn(log.WouldTearAVote() ? 3 : 3000)) continue;
+      Tear(node.get());
+      return NextTear(/*was_whole=*/false);
+    }
+    NextTear(/*was_whole=*/true);
+  });
+}
+
+void Faults::Tear(SimulatedNode* node) {
+  ++tears_.all;
+  tears_.votes += node->log().WouldTearAVote() ? 1 : 0;
+  node->Tear();
+  // Often it is back while the round of votes that it has forgotten still goes on.
+  Start(node, Between(copy_random_, 1ms, copy_random_.OneIn(2) ? 20ms : 1000ms));
+}
+
 const std::vector<Faults::Fault>& Faults::All() {
   static const std::vector<Fault> all = {
       {"kill", 6, &Faults::Kill},          {"restart_storm", 1, &Faults::RestartStorm},
@@ -229,7 +256,8 @@ bool Faults::HasDamage() const {
 Unsynced Faults::AnyFate() {
   static constexpr Unsynced kFates[] = {Unsynced::kLost, Unsynced::kLost, Unsynced::kKept,
                                         Unsynced::kKept, Unsynced::kTorn};
-  return kFates[random_.Below(std::size(kFates) - (wipes_ ? 1 : 0))];
+  const bool loses_voters = wipes_ || losses_ == Losses::kLastSyncedWrites;
+  return kFates[random_.Below(std::size(kFates) - (loses_voters ? 1 : 0))];
 }
 
 Duration Faults::Absence(Duration least, Duration most) {

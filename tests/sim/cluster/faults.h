@@ -16,11 +16,19 @@ namespace ringfort::sim {
 
 class Faults {
  public:
+  /// What a run may lose of what a node has answered. Two kinds together are beyond any rule.
+  enum class Losses : std::uint8_t { kDirectories, kUnsyncedWrites, kLastSyncedWrites };
+  /// Synced writes that were torn, and those of them that held a vote.
+  struct Tears {
+    std::uint64_t all = 0;
+    std::uint64_t votes = 0;
+  };
+
   /// `ends` are all that may be cut off: nodes first, then clients. With `repair_after`, some nodes
-  /// are away for longer than that. Without `may_wipe`, no directory is lost.
+  /// are away for longer than that.
   Faults(Events* events, Network* network, std::vector<std::unique_ptr<SimulatedNode>>* nodes,
          std::vector<std::uint32_t> ends, std::function<bool()> whole,
-         std::optional<Duration> repair_after, bool may_wipe, Random random);
+         std::optional<Duration> repair_after, Losses losses, Random random);
 
   void Start();
   /// Instead: only the fault of this name, which is one of Names(), again and again, and time to
@@ -32,6 +40,7 @@ class Faults {
   void Heal();
   /// The step at which a wall clock was first set; the highest while none was.
   [[nodiscard]] std::uint64_t walls_right_until() const { return walls_right_until_; }
+  [[nodiscard]] Tears tears() const { return tears_; }
 
  private:
   struct Fault {
@@ -57,6 +66,10 @@ class Faults {
   void PutBack(SimulatedNode* node);
   /// The disks of some nodes' logs are mounted late.
   void NextAbsence();
+  /// A node loses the last write that it has synced, most often one with a vote [log.amnesia].
+  /// The next one does when the cluster has been whole again.
+  void NextTear(bool was_whole);
+  void Tear(SimulatedNode* node);
   void Kill();
   /// Several within milliseconds.
   void RestartStorm();
@@ -108,6 +121,7 @@ class Faults {
   Random damage_random_;
   Random copy_random_;
   Random betray_random_;
+  const Losses losses_;
   /// Data are damaged in this run. In the others directories are put back from old copies, and logs
   /// are absent for a while: what both together lose is beyond any rule.
   const bool damages_;
@@ -119,6 +133,7 @@ class Faults {
   /// the others, and one of them is gone for good.
   const bool wipes_;
   const std::optional<Duration> repair_after_;
+  Tears tears_;
   bool healed_ = false;
 };
 

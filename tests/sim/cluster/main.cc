@@ -41,6 +41,8 @@ DEFINE_bool(
     "to harm (src/decisions/0021)");
 DEFINE_bool(relaxed, false,
             "nodes run with --durability=relaxed; one at a time loses what it has not synced");
+DEFINE_bool(torn, false,
+            "one node at a time loses the last write that it has synced, most often a vote");
 DEFINE_bool(
     last_byte, false,
     "an exhausted disk refuses the node's identity, snapshots, and flushes that cut the log");
@@ -120,6 +122,8 @@ class Progress {
     repairs_ += outcome.repairs;
     begun_anew_ += outcome.begun_anew;
     lies_ += outcome.lies.of_members + outcome.lies.of_strangers;
+    tears_.all += outcome.tears.all;
+    tears_.votes += outcome.tears.votes;
   }
   /// A line that replaces itself on a terminal, one every few seconds elsewhere.
   void Show() {
@@ -152,6 +156,10 @@ class Progress {
                 " of them repairs, %" PRIu64 " shards begun anew\n",
                 requests_taken_, moves_, repairs_, begun_anew_);
     if (lies_ > 0) std::printf("%" PRIu64 " lies of peers\n", lies_);
+    if (tears_.all > 0) {
+      std::printf("%" PRIu64 " synced writes torn, %" PRIu64 " of them with a vote\n", tears_.all,
+                  tears_.votes);
+    }
   }
   [[nodiscard]] bool any_wrong() const { return wrong_ != 0; }
 
@@ -168,6 +176,7 @@ class Progress {
   std::uint64_t repairs_ = 0;
   std::uint64_t begun_anew_ = 0;
   std::uint64_t lies_ = 0;
+  ringfort::sim::Faults::Tears tears_;
   std::chrono::nanoseconds simulated_{0};
 };
 
@@ -189,6 +198,7 @@ class Runs {
     options.safety_phase = std::chrono::seconds(FLAGS_seconds);
     options.hostile = FLAGS_hostile;
     options.relaxed = FLAGS_relaxed;
+    options.torn = FLAGS_torn;
     options.last_byte = FLAGS_last_byte;
     options.old_level = ringfort::FeatureLevel(FLAGS_old_level);
     options.only = FLAGS_only;
@@ -227,6 +237,10 @@ int main(int argc, char** argv) {
   if (FLAGS_jobs < 1 || FLAGS_jobs > 256) RefuseFlag("jobs", std::to_string(FLAGS_jobs), 1, 256);
   if (const std::uint32_t most = ringfort::features::kNewest.value() - 1; FLAGS_old_level > most) {
     RefuseFlag("old_level", std::to_string(FLAGS_old_level), 0, most);
+  }
+  if (FLAGS_torn && (FLAGS_relaxed || !FLAGS_only.empty())) {
+    std::fputs("error: --torn goes with neither --relaxed nor --only (give one of them)\n", stderr);
+    return 2;
   }
   google::protobuf::SetLogHandler(nullptr);  // Hostile peers send malformed texts.
   std::signal(SIGABRT, OnAbort);

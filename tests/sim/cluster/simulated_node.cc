@@ -212,7 +212,8 @@ node::NodeServices SimulatedNode::Services() {
   services.on_removed = [this] { Leave(); };
   services.log_line = [this](const std::string& line) {
     events_->trace.Say(events_->now(), id_.value(), [&] { return line; });
-    if (line.contains("quarantined") || IsUnexplained(line)) {
+    const bool is_of_tear = was_torn_ && line.contains("the log lost something");
+    if ((line.contains("quarantined") && !is_of_tear) || IsUnexplained(line)) {
       complain_("nodes that run", Text(id_) + ": " + line);
     }
     if (line.contains("cannot be true")) complain_(kHonesty, Text(id_) + ": " + line);
@@ -436,6 +437,13 @@ void SimulatedNode::Kill(Unsynced fate) {
   shards_.Crash();
   disk_fails_ = false;
   watch_->OnCrash(id_, log_);
+}
+
+void SimulatedNode::Tear() {
+  events_->trace.Say(events_->now(), id_.value(), [] { return "loses its last synced write"; });
+  was_torn_ = true;
+  log_.TearLastSynced();
+  Kill(Unsynced::kTorn);
 }
 
 void SimulatedNode::Freeze(Duration how_long) {

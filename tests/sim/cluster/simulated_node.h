@@ -48,6 +48,9 @@ class SimulatedNode {
   void EnterCluster(const proto::JoinedCluster& joined);
   /// kill -9, or the power goes.
   void Kill(Unsynced fate);
+  void AllowTearing() { log_.AllowTearing(); }
+  /// The power goes, and the last write that the log has synced is torn. The log can tear.
+  void Tear();
   [[nodiscard]] bool running() const { return process_ != nullptr; }
   /// SIGTERM: hands over what it leads, then ends, and is started again some time later.
   void Leave();
@@ -169,6 +172,8 @@ class SimulatedNode {
   Random secrets_;
   std::optional<Copy> copy_;
   bool put_back_ = false;
+  /// Its log has lost a synced write, so its data may not fit it.
+  bool was_torn_ = false;
   bool absent_ = false;
   bool fills_to_the_last_byte_ = false;
   storage::DiskRoom room_ = storage::DiskRoom::kEnough;

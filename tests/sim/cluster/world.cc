@@ -38,6 +38,11 @@ ring::ClusterConfig ConfigOf(const WorldOptions& options) {
   return config;
 }
 
+Faults::Losses LossesOf(const WorldOptions& options) {
+  if (options.relaxed) return Faults::Losses::kUnsyncedWrites;
+  return options.torn ? Faults::Losses::kLastSyncedWrites : Faults::Losses::kDirectories;
+}
+
 // Small budgets, so that logs are cut and fetched, and queues fill, within seconds.
 node::NodeOptions NodeOptionsOf(Random& random) {
   node::NodeOptions options;
@@ -66,7 +71,8 @@ std::string RepeatCommand(const WorldOptions& options) {
              std::chrono::duration_cast<std::chrono::seconds>(options.safety_phase).count()) +
          " --nodes=" + std::to_string(options.nodes) +
          " --spares=" + std::to_string(options.spares) + (options.hostile ? " --hostile" : "") +
-         (options.relaxed ? " --relaxed" : "") + (options.last_byte ? " --last_byte" : "") +
+         (options.relaxed ? " --relaxed" : "") + (options.torn ? " --torn" : "") +
+         (options.last_byte ? " --last_byte" : "") +
          (options.old_level == FeatureLevel()
               ? ""
               : " --old_level=" + std::to_string(options.old_level.value())) +
@@ -95,8 +101,8 @@ World::World(const WorldOptions& options)
   MakeClients(&ends);
   faults_ = std::make_unique<Faults>(
       &events_, &network_, &nodes_, ends, [this] { return Whole(); },
-      options_.spares > 0 ? std::optional(kRepairAfter) : std::nullopt,
-      /*may_wipe=*/!options_.relaxed, random_.Fork());
+      options_.spares > 0 ? std::optional(kRepairAfter) : std::nullopt, LossesOf(options_),
+      random_.Fork());
   if (options_.spares > 0) {
     operator_ = std::make_unique<Operator>(&events_, &nodes_, options_.shards, random_.Fork());
   }
@@ -134,6 +140,7 @@ void World::MakeNodes(std::vector<std::uint32_t>* ends) {
         &events_, &network_, node_options, config, NodeId(id), random_.Fork(),
         [this](std::string_view checker, const std::string& what) { Complain(checker, what); },
         &watch_, std::move(may_forget)));
+    if (options_.torn) nodes_.back()->AllowTearing();
     if (options_.last_byte) nodes_.back()->FillToTheLastByte();
     ends->push_back(id);
   }
@@ -217,6 +224,7 @@ Outcome World::End(MonotonicTime began, std::uint64_t counted_until) {
   outcome_.moves = watch_.moves().finished();
   outcome_.repairs = watch_.moves().repairs();
   outcome_.lies = network_.lies();
+  outcome_.tears = faults_->tears();
   outcome_.simulated = events_.now() - began;
   return outcome_;
 }

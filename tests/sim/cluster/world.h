@@ -39,6 +39,8 @@ struct WorldOptions {
   bool hostile = false;
   /// Nodes run with --durability=relaxed. One at a time loses what it has not synced [log.relaxed].
   bool relaxed = false;
+  /// One node at a time loses the last write that it has synced [log.amnesia]. Not with `relaxed`.
+  bool torn = false;
   /// An exhausted disk has no byte left but for the log.
   bool last_byte = false;
   /// Above 0: the run is an upgrade from that feature level. Else some seeds are, from level 0.
@@ -71,6 +73,7 @@ struct Outcome {
   std::uint64_t begun_anew = 0;
   /// How often the faulty member has lied on a connection, and a stranger was heard.
   Network::Lies lies;
+  Faults::Tears tears;
   /// How long the run was, in simulated time.
   Duration simulated{0};
 };

@@ -66,6 +66,24 @@ TEST_F(MemoryLogStoreTest, ATornWriteMarksEveryShardUntilItIsSure) {
   EXPECT_TRUE(recovery.shards.at(0).hard_state.suspect);
 }
 
+TEST_F(MemoryLogStoreTest, ATearTakesTheLastSyncedWriteAndNoOther) {
+  MemoryLogStore store = Make(false);
+  store.AllowTearing();
+  storage::LogUpdate with_vote = OneEntry(3);
+  with_vote.hard_state = raft::HardState{Term(2), ReplicaId(1)};
+  for (const storage::LogUpdate& update : {OneEntry(1), OneEntry(2), with_vote}) {
+    EXPECT_FALSE(store.WouldTearAVote());
+    store.Append({update}, [](Status) {});
+    RunTasks();
+  }
+  ASSERT_TRUE(store.WouldTearAVote());
+  store.TearLastSynced();
+  store.ForgetUnsynced(Unsynced::kTorn);
+  EXPECT_EQ(LastOf(store), LogIndex(2));
+  EXPECT_EQ(store.SyncedHardState(ShardId(1))->vote, ReplicaId());
+  EXPECT_FALSE(store.CanTear());
+}
+
 TEST_F(MemoryLogStoreTest, RelaxedEntriesAreAcknowledgedAndLostButNotHardStates) {
   MemoryLogStore store = Make(true);
   storage::LogUpdate vote = OneEntry(1);
