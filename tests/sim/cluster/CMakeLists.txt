@@ -3,7 +3,7 @@ add_library(ringfort_sim_cluster STATIC
   recoveries.cc short_run.cc simulated_client.cc simulated_node.cc stranger.cc upgrades.cc watch.cc world.cc)
 target_include_directories(ringfort_sim_cluster PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(ringfort_sim_cluster PUBLIC
-  ringfort_client ringfort_net ringfort_node ringfort_sim ringfort_sim_checkers)
+  ringfort_client ringfort_net ringfort_node ringfort_sim ringfort_sim_checkers ringfort_jemalloc)
 ringfort_compile_options(ringfort_sim_cluster)
 
 # Its own objects: tests/sim/mistakes makes a simulator of them, too.

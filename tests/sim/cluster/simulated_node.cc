@@ -112,8 +112,7 @@ SimulatedNode::~SimulatedNode() {
 }
 
 void SimulatedNode::EnterCluster(const proto::JoinedCluster& joined) {
-  proto::Identity identity;
-  RF_CHECK(identity.ParseFromString(identity_.stored));
+  proto::Identity identity = identity_.Read();
   *identity.mutable_record() = joined.record();
   RF_CHECK(identity.mutable_map()->ParseFromString(joined.map()));
   identity.set_replicas_made(true);
@@ -128,8 +127,7 @@ void SimulatedNode::Start() {
   if (!put_back_ && !has_damaged_data() && (!copy_ || life_random_.OneIn(3))) {
     copy_ = Copy{log_.CopyDisk(), shards_.CopyDisk(), identity_.stored};
   }
-  proto::Identity identity;
-  RF_CHECK(identity.ParseFromString(identity_.stored));
+  proto::Identity identity = identity_.Read();
   CountBoot(&identity, life_random_.Next() | 1);
   identity_.stored = identity.SerializeAsString();
   events_->trace.Say(events_->now(), id_.value(),
@@ -150,8 +148,7 @@ void SimulatedNode::Start() {
 }
 
 env::PeerIdentity SimulatedNode::newest_start() const {
-  proto::Identity identity;
-  RF_CHECK(identity.ParseFromString(identity_.stored));
+  const proto::Identity& identity = identity_.Read();
   env::PeerIdentity start{id_, incarnation_, BootNumber(identity.boot())};
   if (const auto& lives = identity.lineage().lives(); !lives.empty()) {
     start.nonce = lives.rbegin()->nonce();
@@ -160,9 +157,7 @@ env::PeerIdentity SimulatedNode::newest_start() const {
 }
 
 bool SimulatedNode::Remembers(const env::PeerIdentity& start) const {
-  proto::Identity identity;
-  RF_CHECK(identity.ParseFromString(identity_.stored));
-  return std::ranges::any_of(identity.seen(), [&start](const proto::SeenLife& seen) {
+  return std::ranges::any_of(identity_.Read().seen(), [&start](const proto::SeenLife& seen) {
     return seen.node() == start.node.value() && seen.life().nonce() == start.nonce &&
            seen.life().boot() == start.boot.value();
   });
@@ -183,9 +178,7 @@ bool SimulatedNode::PutBackCopy(std::set<NodeId> known_by) {
 
 Result<raft::Copy> SimulatedNode::RecoverMeta(bool dry_run) {
   RF_CHECK(!running());
-  proto::Identity identity;
-  RF_CHECK(identity.ParseFromString(identity_.stored));
-  const node::StoppedNode stopped{std::move(identity), log_.TakeRecovery(), &log_, &shards_,
+  const node::StoppedNode stopped{identity_.Read(), log_.TakeRecovery(), &log_, &shards_,
                                   &identity_};
   const auto plan = node::PlanMetaRecovery(stopped);
   if (!plan.ok()) return plan.status();
@@ -223,14 +216,18 @@ node::NodeServices SimulatedNode::Services() {
   return services;
 }
 
-FeatureLevel SimulatedNode::Identity::level() {
-  if (stored == judged_) return level_;
-  proto::Identity identity;
-  RF_CHECK(identity.ParseFromString(stored));
-  level_ = FeatureLevel(identity.has_map() ? identity.map().feature_level()
-                                           : identity.record().feature_level());
-  judged_ = stored;
-  return level_;
+const proto::Identity& SimulatedNode::Identity::Read() const {
+  if (stored != parsed_from_) {
+    RF_CHECK(parsed_.ParseFromString(stored));
+    parsed_from_ = stored;
+  }
+  return parsed_;
+}
+
+FeatureLevel SimulatedNode::Identity::level() const {
+  const proto::Identity& identity = Read();
+  return FeatureLevel(identity.has_map() ? identity.map().feature_level()
+                                         : identity.record().feature_level());
 }
 
 void SimulatedNode::CheckUnderstands(const storage::LogUpdate& update) {

@@ -116,16 +116,18 @@ class SimulatedNode {
  private:
   class Identity final : public MemoryIdentity {
    public:
+    /// `stored`, parsed anew only when it has changed: each message on the network asks for it.
+    [[nodiscard]] const proto::Identity& Read() const;
     /// By which the next process on the directory starts.
-    FeatureLevel level();
+    [[nodiscard]] FeatureLevel level() const;
     Status Save(std::string_view bytes) override {
       return is_full ? Status(Code::kDiskFull, "no room") : MemoryIdentity::Save(bytes);
     }
     bool is_full = false;
 
    private:
-    std::string judged_;
-    FeatureLevel level_;
+    mutable std::string parsed_from_;
+    mutable proto::Identity parsed_;
   };
   /// What dies with a kill. The node goes before what it stands on.
   struct Running {
