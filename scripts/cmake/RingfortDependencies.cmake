@@ -61,5 +61,6 @@ target_link_libraries(ringfort_cares INTERFACE cares)
 if(RINGFORT_BUILD_TESTS)
   find_package(GTest REQUIRED)
   find_package(benchmark REQUIRED)
+  find_package(Python3 REQUIRED COMPONENTS Interpreter)
   find_program(GOLD_PROGRAM ld.gold)  # Links the tests, and nothing that users run.
 endif()

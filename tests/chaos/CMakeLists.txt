@@ -20,7 +20,6 @@ endfunction()
 
 if(NOT RINGFORT_SANITIZE)
   ringfort_chaos_test(chaos_run ARGUMENTS --nodes=5 --secure --seconds=150 --seed=1 TIMEOUT 900)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME chaos_readme
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py ${PROJECT_SOURCE_DIR}
       $<TARGET_FILE_DIR:ringfort-chaos>)

@@ -1,7 +1,6 @@
 # The installed package, as a stranger uses it: staged into an empty prefix, found, built against, run. The
 # README's example is built on the way.
 if(TARGET ringfort_sdk)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
   set(consumer_flags ${CMAKE_CXX_FLAGS})
   if(RINGFORT_SANITIZE)
     string(APPEND consumer_flags " -fsanitize=${RINGFORT_SANITIZE}")

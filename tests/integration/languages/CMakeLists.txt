@@ -1,6 +1,4 @@
 # What other languages see of the client library.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 add_executable(c_client c_client.c)
 set_target_properties(c_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 target_compile_options(c_client PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow)

@@ -1,7 +1,5 @@
 # The scripts that a newcomer types, typed by tests, with the binaries of this build.
 if(TARGET ringfortd AND TARGET ringfortctl AND TARGET ringfort-bench)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
   add_test(NAME build_script
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/build_test.py ${PROJECT_SOURCE_DIR})
   add_test(NAME cluster_script

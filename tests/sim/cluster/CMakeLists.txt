@@ -15,12 +15,9 @@ ringfort_program(ringfort-sim
   SOURCES $<TARGET_OBJECTS:ringfort_sim_main>
   LINKS ringfort_sim_cluster gflags)
 
-# Under a sanitizer one case takes up to six minutes, and a part has ten.
-set(parts 6)
-if(RINGFORT_SANITIZE)
-  set(parts 22)
-endif()
+# Small parts: with a low priority, or under a sanitizer, one case takes a good share of a part's time.
 ringfort_test(sim_cluster
   SOURCES cluster_test.cc
   LINKS ringfort_sim_cluster
-  PARTS ${parts})
+  SCHEDULE FILLS
+  PARTS 22)

@@ -6,7 +6,6 @@
 if(RINGFORT_SANITIZE)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_program(PATCH_PROGRAM patch REQUIRED)
 
 file(GLOB hunted CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.patch)

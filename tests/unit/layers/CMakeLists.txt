@@ -1,6 +1,4 @@
 # The house against its map, and the program that checks it against planted mistakes.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 add_test(NAME layers COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/check-layers)
 add_test(NAME layers_selftest
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/check_layers_test.py
