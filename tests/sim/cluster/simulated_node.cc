@@ -43,6 +43,12 @@ FeatureLevel LevelOf(const storage::LogUpdate& update) {
   return level;
 }
 
+/// The data have gone on from the write that the log lost: they have its entries, or were dropped
+/// as it said.
+bool IsOfATear(const std::string& line) {
+  return line.contains("the log lost something") || line.contains("no such shard and generation");
+}
+
 }  // namespace
 
 SimulatedNode::Running::Running(Events* events, Network* network, const DriftingClock* clock,
@@ -205,8 +211,7 @@ node::NodeServices SimulatedNode::Services() {
   services.on_removed = [this] { Leave(); };
   services.log_line = [this](const std::string& line) {
     events_->trace.Say(events_->now(), id_.value(), [&] { return line; });
-    const bool is_of_tear = was_torn_ && line.contains("the log lost something");
-    if ((line.contains("quarantined") && !is_of_tear) || IsUnexplained(line)) {
+    if ((line.contains("quarantined") || IsUnexplained(line)) && !(was_torn_ && IsOfATear(line))) {
       complain_("nodes that run", Text(id_) + ": " + line);
     }
     if (line.contains("cannot be true")) complain_(kHonesty, Text(id_) + ": " + line);
