@@ -286,7 +286,9 @@ TEST(Linearizability, DecidesBehindManyUnknownCompareAndSets) {
     calls.push_back(Cas(10 * i + 4, 10 * i + 5, value, value + "c", false));
   }
   EXPECT_EQ(CheckRegister(calls, 100'000), Verdict::kLinearizable);
-  calls.push_back(Get(1000, 1001, std::nullopt));
+  // Each value is written twice, so it takes the search to see that the read is stale.
+  calls.insert(calls.end(), {Put(1000, 1001, "y"), Put(1000, 1001, "y"), Put(1002, 1003, "z"),
+                             Put(1002, 1003, "z"), Get(1004, 1005, "y")});
   EXPECT_EQ(CheckRegister(calls, 100'000), Verdict::kViolation);
 }
 
