@@ -35,7 +35,7 @@ Faults::Faults(Events* events, Network* network, std::vector<std::unique_ptr<Sim
 void Faults::Start() {
   Next();
   NextJump();
-  if (losses_ == Losses::kLastSyncedWrites && nodes_->size() >= 3) NextTear(/*was_whole=*/false);
+  if (losses_ == Losses::kLastSyncedWrites) NextTear(/*was_whole=*/false);
   if (damages_) {
     if (nodes_->size() >= 3) NextDamage();
     return;

@@ -42,7 +42,8 @@ DEFINE_bool(
 DEFINE_bool(relaxed, false,
             "nodes run with --durability=relaxed; one at a time loses what it has not synced");
 DEFINE_bool(torn, false,
-            "one node at a time loses the last write that it has synced, most often a vote");
+            "one node at a time loses the last write that it has synced, most often a vote; "
+            "needs 3 nodes or more");
 DEFINE_bool(
     last_byte, false,
     "an exhausted disk refuses the node's identity, snapshots, and flushes that cut the log");
@@ -232,7 +233,8 @@ int main(int argc, char** argv) {
   gflags::SetUsageMessage(
       "runs a cluster of simulated nodes and clients amid faults; equal seeds give equal runs");
   gflags::ParseCommandLineFlags(&argc, &argv, true);
-  Runs runs(Numbers("nodes", FLAGS_nodes, 1, 50), Numbers("spares", FLAGS_spares, 0, 50));
+  const std::uint32_t nodes_min = FLAGS_torn ? 3 : 1;  // Others must hold what one forgets.
+  Runs runs(Numbers("nodes", FLAGS_nodes, nodes_min, 50), Numbers("spares", FLAGS_spares, 0, 50));
   CheckFault(FLAGS_only);
   if (FLAGS_jobs < 1 || FLAGS_jobs > 256) RefuseFlag("jobs", std::to_string(FLAGS_jobs), 1, 256);
   if (const std::uint32_t most = ringfort::features::kNewest.value() - 1; FLAGS_old_level > most) {
