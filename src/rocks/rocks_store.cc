@@ -76,8 +76,7 @@ Result<std::shared_ptr<RocksShard>> RocksStore::OpenShard(Name name) {
   family_released_.wait(lock, [&] { return !opening_.contains(name); });
   const auto found = families_.find(name);
   if (found == families_.end()) {
-    return Status(Code::kNotFound,
-                  "there is no " + FamilyName(name) + " in " + options_.dir + " (create it first)");
+    return Status(Code::kNotFound, "there is no " + FamilyName(name) + " in " + options_.dir);
   }
   Family& family = found->second;
   if (std::shared_ptr<RocksShard> open = family.open.lock()) return open;

@@ -355,7 +355,7 @@ Result<std::shared_ptr<storage::ShardData>> MemoryShardStore::Open(Name name) {
   const std::lock_guard lock(mutex_);
   const auto found = data_.find(name);
   if (found == data_.end()) {
-    return Status(Code::kNotFound, "there is no such shard and generation (create it first)");
+    return Status(Code::kNotFound, "there is no such shard and generation");
   }
   std::weak_ptr<storage::ShardData>& open = open_[name];
   if (auto shared = open.lock()) return shared;
