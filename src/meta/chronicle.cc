@@ -14,8 +14,6 @@ constexpr Duration kStallMin = std::chrono::seconds(1);
 /// would push all others out of the list.
 constexpr Duration kAuditPause = std::chrono::minutes(1);
 constexpr Duration kAuditPauseMost = std::chrono::hours(1);
-/// Two nodes that have run for less may still be dialing each other.
-constexpr Duration kDialMax = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -129,26 +127,20 @@ void Chronicle::LookAtSlowDisks(const SlowDisks& slow_disks) {
 
 void Chronicle::LookAtLinks(const ring::ClusterMap& map, const Reports& reports,
                             MonotonicTime now) {
-  const auto settled = [&](NodeId node) {
-    return reports.IsAlive(node, now) && now - reports.Of(node)->since > kDialMax;
-  };
-  const auto silent = [&](NodeId to, NodeId from) {
-    return reports.Of(to)->unheard_peers.contains(from);
-  };
   const auto both = [](Pair pair) { return Name(pair.first) + " and " + Name(pair.second); };
   std::erase_if(cuts_, [&](const auto& cut) {
     const auto& [pair, since] = cut;
     // What became of the node is told.
-    if (!settled(pair.first) || !settled(pair.second)) return true;
-    if (silent(pair.first, pair.second) || silent(pair.second, pair.first)) return false;
+    if (!reports.HasDialed(pair.first, now) || !reports.HasDialed(pair.second, now)) return true;
+    if (reports.IsCut(pair.first, pair.second, now)) return false;
     lines_.push_back(both(pair) + " hear each other again, after " + Seconds(now - since));
     return true;
   });
   // Not by pairs: a thousand nodes have half a million.
   for (const ring::NodeInfo& node : map.nodes) {
-    if (!settled(node.id)) continue;
+    if (!reports.HasDialed(node.id, now)) continue;
     for (const NodeId peer : reports.Of(node.id)->unheard_peers) {
-      if (peer == node.id || !settled(peer) || map.FindNode(peer) == nullptr) continue;
+      if (!reports.IsCut(node.id, peer, now) || map.FindNode(peer) == nullptr) continue;
       const Pair pair = std::minmax(node.id, peer);
       if (cuts_.emplace(pair, now).second) lines_.push_back(both(pair) + " do not hear each other");
     }

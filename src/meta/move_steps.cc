@@ -129,6 +129,10 @@ std::string MoveSteps::Hindrance(ShardId shard, const LastShardReport& news, Nod
     return "the log of " + Name(node) +
            " waits for its disk (look at that disk, or remove the node)";
   }
+  if (reports_.IsCut(news.primary, node, now_)) {
+    return Name(node) + " and its primary, " + Name(news.primary) +
+           ", do not hear each other (look at the network between them)";
+  }
   const LastNodeReport& there = *reports_.Of(node);
   if (there.voids.contains(shard)) {
     return Name(node) + " keeps a void copy of it (ringfortctl shard " +

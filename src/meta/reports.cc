@@ -160,6 +160,16 @@ bool Reports::IsStalled(NodeId node, MonotonicTime now) const {
   return IsAlive(node, now) && Of(node)->log_stalled > kDeadAfter;
 }
 
+bool Reports::HasDialed(NodeId node, MonotonicTime now) const {
+  constexpr Duration kDialMax = std::chrono::seconds(5);
+  return IsAlive(node, now) && now - Of(node)->since > kDialMax;
+}
+
+bool Reports::IsCut(NodeId one, NodeId other, MonotonicTime now) const {
+  return one != other && HasDialed(one, now) && HasDialed(other, now) &&
+         (Of(one)->unheard_peers.contains(other) || Of(other)->unheard_peers.contains(one));
+}
+
 Duration Reports::OutFor(NodeId node, MonotonicTime begin, MonotonicTime now) const {
   return IsStalled(node, now) ? std::min(Of(node)->log_stalled, now - begin)
                               : SinceHeard(node, begin, now);

@@ -130,6 +130,10 @@ class Reports {
   [[nodiscard]] Duration SinceHeard(NodeId node, MonotonicTime begin, MonotonicTime now) const;
   /// It is alive, and its log has waited for the disk for longer than kDeadAfter.
   [[nodiscard]] bool IsStalled(NodeId node, MonotonicTime now) const;
+  /// It is alive, and has run for so long that its dials have had their time.
+  [[nodiscard]] bool HasDialed(NodeId node, MonotonicTime now) const;
+  /// Both have dialed, and one of them does not hear the other.
+  [[nodiscard]] bool IsCut(NodeId one, NodeId other, MonotonicTime now) const;
   /// For how long it is stalled, or else silent, but not for longer than since `begin`.
   [[nodiscard]] Duration OutFor(NodeId node, MonotonicTime begin, MonotonicTime now) const;
   /// The voters on nodes that are alive, and are the primary or caught up.

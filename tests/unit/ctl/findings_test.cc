@@ -326,8 +326,8 @@ TEST(Findings, StuckMovesByTheirReasonAndWhatEndsThem) {
   };
   EXPECT_THAT(what_to_do(MoveCause::kBalance), EndsWith("; ringfortctl rebalance --cancel gives it "
                                                         "up"));
-  EXPECT_THAT(what_to_do(MoveCause::kRepair), EndsWith("; start node 3 again, or free space where "
-                                                       "it goes"));
+  EXPECT_THAT(what_to_do(MoveCause::kRepair), EndsWith("; start node 3 again, or mend what holds "
+                                                       "it up"));
   sample.state.nodes[2].node.state = NodeState::kDraining;
   for (const MoveCause cause : {MoveCause::kDrain, MoveCause::kReplace}) {
     EXPECT_THAT(what_to_do(cause), EndsWith("; ringfortctl node undrain 3 gives it up"));

@@ -92,6 +92,8 @@ void PretendCluster::LiveOn(Shard* shard) {
   raft::ForEachMember(shard->members, [&](const raft::Member& member) {
     const Node& node = nodes.at(member.node);
     if (node.voids.contains(id) || node.is_filled_slowly) return;
+    if (node.unheard.contains(shard->primary)) return;
+    if (nodes.at(shard->primary).unheard.contains(member.node)) return;
     if (node.alive && random.OneIn(3)) shard->caught_up.insert(member.id);
   });
 }
@@ -104,6 +106,7 @@ void PretendCluster::Report(NodeId id) {
     return shard.primary == NodeId() &&
            std::ranges::count(shard.members.voters, id, &raft::Member::node) > 0;
   }));
+  for (const NodeId peer : node.unheard) report.add_unheard_peers(peer.value());
   report.set_log_stalled_ms(node.log_stalled_ms);
   for (const std::uint32_t mean : node.log_sync_ms) report.add_log_sync_us(1000 * mean);
   report.set_disk_free_bytes(std::uint64_t{1} << 40);

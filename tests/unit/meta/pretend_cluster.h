@@ -37,6 +37,9 @@ class PretendCluster {
     bool has_its_snapshots = false;
     /// It reports, and its replicas answer nobody: as where its log hangs.
     bool is_mute = false;
+    /// It says that it does not hear these; they catch up in no shard that it leads, nor it in
+    /// theirs.
+    std::set<NodeId> unheard = {};
     std::uint32_t log_stalled_ms = 0;
     /// None: a tebibyte, as is free.
     std::optional<std::uint64_t> spare_bytes = {};

@@ -528,6 +528,27 @@ TEST_F(ReconcilerTest, AMoveToAFullDiskHoldsUpNoOtherRepair) {
   }
 }
 
+// [member.moves-go-on]. Either of the two may be the one that says it.
+TEST_F(ReconcilerTest, AMoveOverACutLinkHoldsUpNoOther) {
+  for (const bool primary_says : {false, true}) {
+    PretendCluster cluster(3, 64, 3, 1);
+    const NodeId primary(2);
+    const NodeId cut_off = cluster.Join();
+    cluster.nodes[primary_says ? primary : cut_off].unheard = {primary_says ? cut_off : primary};
+    cluster.Join();
+    Run(&cluster, std::chrono::seconds(120));
+    EXPECT_FALSE(cluster.state.map.moves.empty());
+    for (const auto& [shard, move] : cluster.state.map.moves) {
+      EXPECT_THAT(cluster.last.moves[shard].stuck,
+                  testing::HasSubstr("node 4 and its primary, node 2, do not hear each other"))
+          << shard << ": " << cluster.last.moves[shard].stage;
+    }
+    for (auto& [id, node] : cluster.nodes) node.unheard.clear();
+    EXPECT_TRUE(cluster.Settle());
+    ExpectNothingWrong(cluster);
+  }
+}
+
 // Its own snapshot has taken the room.
 TEST_F(ReconcilerTest, ALearnerThatLacksOnlyEntriesWaitsForNoRoom) {
   PretendCluster cluster(3, 16, 3, 1);

@@ -17,7 +17,7 @@ std::string WayOut(const ClusterStateView& state, const MoveView& move) {
   const NodeIds leaving = Without(move.from, move.to);
   if (move.cause == MoveCause::kRepair) {
     return (leaving.empty() ? "" : "start " + NodeNames(leaving) + " again, or ") +
-           "free space where it goes";
+           "mend what holds it up";
   }
   std::string text;
   for (const std::uint32_t node : leaving) {
