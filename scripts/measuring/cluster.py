@@ -138,6 +138,12 @@ class Cluster:
         for node in range(1, len(pids) + 1):
             self.Do("kill", str(node))
 
+    def Uncache(self, pattern):
+        """These files of each node leave the page cache, as far as they are on the disk."""
+        for path in filter(pathlib.Path.is_file, self.home.glob(f"cluster/node-*/{pattern}")):
+            with contextlib.suppress(FileNotFoundError), path.open("rb") as file:  # It may have got another name.
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
     @contextlib.contextmanager
     def Frozen(self, nodes=None):
         """These nodes, or all, stand still for as long as the block runs."""

@@ -1,6 +1,7 @@
 """How long three nodes with 1 GiB each take from their start until they serve."""
 
 import collections
+import os
 import random
 import time
 
@@ -72,9 +73,13 @@ def Restarts(name, stores, rounds):
             for store, programs in reversed(stores.items()):
                 if cluster.env["RINGFORT_BIN_DIR"] != str(programs):
                     Fill(cluster, programs, keys, puts)
-                Put(cluster, keys, puts // 5)  # More than was flushed early meanwhile.
-                KillUnderLoad(cluster, keys)
-                yield "kill -9 at full load", store, Start(cluster, programs, keys)
+                for after, cold in ("kill -9 at full load", False), ("kill -9 at full load, nothing cached", True):
+                    Put(cluster, keys, puts // 5)  # More than was flushed early meanwhile.
+                    KillUnderLoad(cluster, keys)
+                    if cold:  # As after a loss of power.
+                        os.sync()
+                        cluster.Uncache("**/*")
+                    yield after, store, Start(cluster, programs, keys)
         if name == "small":  # Many small entries take longest to replay.
             for store, programs in reversed(stores.items()):
                 Fill(cluster, programs, keys, puts)
