@@ -3,6 +3,6 @@
 
 namespace ringfort {
 
-inline constexpr char kVersion[] = "0.11.3";
+inline constexpr char kVersion[] = "0.11.4";
 
 }  // namespace ringfort

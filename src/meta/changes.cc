@@ -1,6 +1,7 @@
 #include "meta/changes.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "features/features.h"
@@ -166,6 +167,15 @@ Result<Change> Leave(const State& state, const proto::ChangeNode& request, const
 }
 
 }  // namespace
+
+Status CheckLease(const proto::BootstrapRecord& record, Duration lease) {
+  const std::chrono::milliseconds longest(record.longest_promise_ms());
+  if (lease <= longest) return Status::Ok();
+  const auto asked = std::chrono::duration_cast<std::chrono::milliseconds>(lease);
+  return {Code::kInvalidArgument, "--lease_ms=" + std::to_string(asked.count()) +
+                                      ": the cluster was created with promises of at most " +
+                                      std::to_string(longest.count()) + " ms (give at most that)"};
+}
 
 Result<Change> Join(const State& state, const proto::JoinCluster& request, bool dead) {
   if (Status status = CheckJoin(state, request); !status.ok()) return status;

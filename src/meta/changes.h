@@ -5,9 +5,11 @@
 #include <set>
 #include <string>
 
+#include "base/time.h"
 #include "meta/move_stage.h"
 #include "meta/state.h"
 #include "ringfort/meta.pb.h"
+#include "ringfort/peer.pb.h"
 #include "ringfort/status.h"
 
 namespace ringfort::meta {
@@ -17,6 +19,10 @@ struct Change {
   State next;
   std::string event;
 };
+
+/// An error for a node that would ask for longer promises than the cluster was created with: others
+/// that were just made or started wait no longer than those [lease.longest-promise].
+Status CheckLease(const proto::BootstrapRecord& record, Duration lease);
 
 /// Takes a node in, as joining. Again, by the same directory: only the address changes, or nothing;
 /// kUnavailable where it is up at another address and, being of the first release, was not dialed

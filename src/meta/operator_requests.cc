@@ -1,6 +1,7 @@
 // The meta group's primary and its operators: what they ask, one after the other, and what they are
 // answered.
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,6 +58,11 @@ void MetaPrimary::Handle(proto::MetaRequest request, Answer answer,
   if (tasks_.size() + identifying_ >= kTasksMax) {
     return answer(
         Status(Code::kOverloaded, "too many requests wait for the meta group (slow down)"));
+  }
+  if (request.has_join()) {
+    // Such a node would not start, and stay in the map as one that joins.
+    const std::chrono::milliseconds lease(request.join().lease_ms());
+    if (Status status = CheckLease(services_.record(), lease); !status.ok()) return answer(status);
   }
   request.set_who(AsCaller(request.who()));
   CutText(kWhoMax, request.mutable_who());

@@ -86,6 +86,12 @@ Status CheckListen(const std::string& address) {
   return ListenOn(&context, address).status();
 }
 
+bool ShareAPort(const std::string& one, const std::string& other) {
+  asio::io_context context;
+  const auto held = ListenOn(&context, one);
+  return held.ok() && !CheckListen(other).ok();
+}
+
 Result<bool> IsLocalOnly(const std::string& address) {
   asio::io_context context;
   const auto endpoints = EndpointsOf(&context, address);

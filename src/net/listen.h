@@ -16,6 +16,8 @@ Result<std::vector<Tcp::acceptor>> ListenOn(asio::io_context* context, const std
 
 /// Whether ListenOn would succeed now.
 Status CheckListen(const std::string& address);
+/// Of two that each pass CheckListen: whether a process cannot listen on both.
+bool ShareAPort(const std::string& one, const std::string& other);
 
 /// Whether only this machine reaches who listens there.
 Result<bool> IsLocalOnly(const std::string& address);

@@ -3,13 +3,14 @@
 #include <chrono>
 #include <utility>
 
+#include "meta/changes.h"
 #include "node/node.h"
 #include "wire/map_codec.h"
 
 namespace ringfort::node {
 
 void Node::Begin(const proto::BootstrapRecord& record) {
-  if (Status status = CheckLease(record, options_.liveness.lease); !status.ok()) {
+  if (Status status = meta::CheckLease(record, options_.liveness.lease); !status.ok()) {
     return services_.on_fatal(status);
   }
   const std::chrono::milliseconds longest_promise(record.longest_promise_ms());

@@ -98,15 +98,6 @@ bool HasNode(const proto::BootstrapRecord& record, NodeId node) {
                      [&](const proto::RecordNode& one) { return NodeId(one.node()) == node; });
 }
 
-Status CheckLease(const proto::BootstrapRecord& record, Duration lease) {
-  const std::chrono::milliseconds longest(record.longest_promise_ms());
-  if (lease <= longest) return Status::Ok();
-  const auto asked = std::chrono::duration_cast<std::chrono::milliseconds>(lease);
-  return {Code::kInvalidArgument, "--lease_ms=" + std::to_string(asked.count()) +
-                                      ": the cluster was created with promises of at most " +
-                                      std::to_string(longest.count()) + " ms (give at most that)"};
-}
-
 Bootstrap::Bootstrap(ring::ClusterConfig config, env::PeerIdentity self, Duration longest_promise,
                      std::optional<proto::BootstrapRecord> record, Random random, Services services)
     : config_(std::move(config)),

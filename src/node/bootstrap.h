@@ -36,10 +36,6 @@ bool IsNamed(const proto::BootstrapRecord& record, const env::PeerIdentity& who)
 /// Whether the record has a node of that number, be it another directory.
 bool HasNode(const proto::BootstrapRecord& record, NodeId node);
 
-/// An error for a node that would ask for longer promises than the cluster was created with: others
-/// that were just made or started wait no longer than those [lease.longest-promise].
-Status CheckLease(const proto::BootstrapRecord& record, Duration lease);
-
 /// Lives on the control loop.
 class Bootstrap {
  public:

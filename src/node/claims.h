@@ -32,7 +32,7 @@ inline bool IsCredibleEpoch(std::uint64_t known, std::uint64_t claimed) {
 }
 
 /// What a peer asks to be promised, as far as it can be meant: `longest` is what the cluster allows
-/// (CheckLease).
+/// (meta::CheckLease).
 inline Duration CrediblePromise(std::uint32_t milliseconds, Duration longest) {
   return std::min<Duration>(std::chrono::milliseconds(milliseconds), longest);
 }

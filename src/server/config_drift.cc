@@ -5,6 +5,35 @@
 #include "auth/rights.h"
 
 namespace ringfort::server {
+namespace {
+
+std::string DoesNotCount(const std::string& what, const std::string& is, const std::string& todo) {
+  return what + " does not count: " + is + " (" + todo + ")";
+}
+
+std::string OtherZone(const std::string& what, const ring::NodeInfo& known) {
+  return DoesNotCount(what, "it is in \"" + known.zone + "\"",
+                      "ringfortctl node set-zone changes it");
+}
+
+std::string OtherWeight(const std::string& what, const ring::NodeInfo& known) {
+  return DoesNotCount(what, "it has " + std::to_string(known.weight),
+                      "ringfortctl node set-weight changes it");
+}
+
+}  // namespace
+
+std::vector<std::string> FindDriftOfFlags(const std::string& zone, std::uint32_t weight,
+                                          const ring::NodeInfo& known) {
+  std::vector<std::string> lines;
+  const std::string of_node = " of node " + std::to_string(known.id.value());
+  if (!zone.empty() && zone != known.zone)
+    lines.push_back(OtherZone("--zone=" + zone + of_node, known));
+  if (weight != 1 && weight != known.weight) {
+    lines.push_back(OtherWeight("--weight=" + std::to_string(weight) + of_node, known));
+  }
+  return lines;
+}
 
 Result<std::vector<std::string>> FindDrift(const std::string& file,
                                            const ring::ClusterConfig& config,
@@ -19,7 +48,7 @@ Result<std::vector<std::string>> FindDrift(const std::string& file,
   }
   std::vector<std::string> lines;
   const auto says = [&](const std::string& what, const std::string& is, const std::string& todo) {
-    lines.push_back(file + ": " + what + " does not count: " + is + " (" + todo + ")");
+    lines.push_back(DoesNotCount(file + ": " + what, is, todo));
   };
   if (config.replicas != map.replicas) {
     says("replicas: " + std::to_string(config.replicas),
@@ -37,11 +66,10 @@ Result<std::vector<std::string>> FindDrift(const std::string& file,
     if (known == nullptr || known->state == ring::NodeState::kRemoved) {
       says("node " + id, "the cluster has no such node", "to add it, start it with --join");
     } else if (node.id == self && node.zone != known->zone) {
-      says("zone: \"" + node.zone + "\" of node " + id, "it is in \"" + known->zone + "\"",
-           "ringfortctl node set-zone changes it");
+      lines.push_back(OtherZone(file + ": zone: \"" + node.zone + "\" of node " + id, *known));
     } else if (node.id == self && node.weight != known->weight) {
-      says("weight: " + std::to_string(node.weight) + " of node " + id,
-           "it has " + std::to_string(known->weight), "ringfortctl node set-weight changes it");
+      lines.push_back(OtherWeight(
+          file + ": weight: " + std::to_string(node.weight) + " of node " + id, *known));
     }
   }
   return lines;

@@ -2,6 +2,7 @@
 // not so.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -18,5 +19,10 @@ namespace ringfort::server {
 Result<std::vector<std::string>> FindDrift(const std::string& file,
                                            const ring::ClusterConfig& config,
                                            const ring::ClusterMap& map, NodeId self);
+
+/// The same of --zone and --weight of a node that has joined. Their defaults, no zone and 1, say
+/// nothing.
+std::vector<std::string> FindDriftOfFlags(const std::string& zone, std::uint32_t weight,
+                                          const ring::NodeInfo& known);
 
 }  // namespace ringfort::server

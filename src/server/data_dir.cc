@@ -197,10 +197,13 @@ Status DataDir::LoadIdentity(NodeId node, const std::string& cluster_name) {
   }
   incarnation_ = *incarnation;
   if (NodeId(identity_.node()) != node) {
+    const std::string advice =
+        identity_.has_record()
+            ? " (give the right --node or another --data_dir)"
+            : ", and holds no cluster's data yet (delete it, or give the right --node)";
     return Status(Code::kInvalidArgument, path_ + ": it is the data directory of node " +
                                               std::to_string(identity_.node()) + ", not of node " +
-                                              std::to_string(node.value()) +
-                                              " (give the right --node or another --data_dir)");
+                                              std::to_string(node.value()) + advice);
   }
   if (!identity_.has_record() && identity_.cluster_name().empty()) {
     identity_.set_cluster_name(cluster_name);  // It was to join a cluster, and came into none.

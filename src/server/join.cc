@@ -16,6 +16,8 @@ namespace ringfort::server {
 namespace {
 
 constexpr Duration kJoinPause = std::chrono::milliseconds(300);
+/// Beside net::kDialer and net::kAcceptor: its proof opens no link.
+constexpr const char* kJoiner = "joiner";
 
 std::string AddressOf(Question* question, std::uint32_t node) {
   proto::Request request;
@@ -60,6 +62,29 @@ bool IsFinal(Code code) {
 }
 
 }  // namespace
+
+void AddSecret(const net::Trust& trust, proto::JoinCluster* request) {
+  if (trust.keyring != nullptr) return;
+  proto::JoinSecret* told = request->mutable_secret();
+  if (trust.secret != nullptr)
+    told->set_proof(trust.secret->Prove(kJoiner, request->incarnation()));
+  told->set_is_required(trust.protection() == auth::Protection::kSecret);
+}
+
+Status CheckSecret(const net::Trust& trust, const proto::JoinCluster& request) {
+  if (trust.keyring != nullptr || !request.has_secret()) return Status::Ok();
+  const std::string& proof = request.secret().proof();
+  std::string wrong;
+  if (trust.secret == nullptr) {
+    if (request.secret().is_required()) wrong = "it has a secret, and the cluster has none";
+  } else if (proof.empty()) {
+    if (!trust.unproved_peers) wrong = "it has no secret, and the cluster has one";
+  } else if (!trust.secret->IsProof(proof, kJoiner, request.incarnation())) {
+    wrong = "it has another secret than the cluster";
+  }
+  if (wrong.empty()) return Status::Ok();
+  return {Code::kInvalidArgument, wrong + " (give all nodes the same --cluster_secret=FILE)"};
+}
 
 Result<proto::JoinedCluster> Join(const std::vector<std::string>& seeds, ClusterId cluster_id,
                                   const proto::JoinCluster& request, const net::Trust& trust,

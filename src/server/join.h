@@ -13,6 +13,13 @@
 
 namespace ringfort::server {
 
+/// Has `request`, which names the node's incarnation, tell of the node's secret.
+void AddSecret(const net::Trust& trust, proto::JoinCluster* request);
+
+/// kInvalidArgument where the secrets would let no link come up between this node and the one that
+/// joins. That finds mistakes, and keeps no liar out: a request may tell nothing.
+Status CheckSecret(const net::Trust& trust, const proto::JoinCluster& request);
+
 /// Asks the seeds (HOST:PORT each), and the meta group's primary that they name, until the cluster
 /// has taken the node in. What the cluster refuses is said at once; a cluster that does not answer
 /// within `timeout` is kUnavailable, with what each seed said last.

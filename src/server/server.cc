@@ -8,7 +8,6 @@
 #include <random>
 #include <utility>
 
-#include "node/bootstrap.h"
 #include "ringfort/limits.h"
 #include "server/loop_plan.h"
 #include "wire/id_codec.h"
@@ -70,10 +69,6 @@ node::NodeOptions Server::MakeNodeOptions(std::uint32_t shards) const {
 }
 
 Status Server::OpenNode(ring::ClusterConfig config) {
-  if (const proto::Identity& identity = dir_->identity(); identity.has_record()) {
-    const Status lease = node::CheckLease(identity.record(), flags_.lease);
-    if (!lease.ok()) return lease;
-  }
   for (int i = 0; i < flags_.io_threads; ++i) {
     loops_.push_back(std::make_unique<net::EventLoop>());
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "features/features.h"
+#include "meta/changes.h"
 #include "net/clocks.h"
 #include "net/listen.h"
 #include "node/bootstrap.h"
@@ -32,6 +33,16 @@ constexpr std::uint64_t kHttpDescriptors = net::HttpServer::kConnectionsMax + 8;
 constexpr Duration kOthersServeMax = std::chrono::seconds(20);
 /// How long a node that has moved asks the meta group to note it, before it starts all the same.
 constexpr Duration kTellMax = std::chrono::seconds(6);
+
+Status CheckPorts(const std::string& listen, const std::string& http_listen) {
+  if (Status status = net::CheckListen(listen); !status.ok() || http_listen.empty()) return status;
+  if (const Status status = net::CheckListen(http_listen); !status.ok()) {
+    return {status.code(), "http_listen: " + status.message()};
+  }
+  if (!net::ShareAPort(listen, http_listen)) return Status::Ok();
+  return {Code::kInvalidArgument, "http_listen: " + http_listen + " is where the node listens, " +
+                                      listen + " (give its pages another port)"};
+}
 
 // No map was stored as long as the first one is in force.
 Result<ring::ClusterMap> KnownMap(const proto::Identity& identity) {
@@ -95,6 +106,11 @@ Result<ring::ClusterConfig> Server::OpenToJoin() {
   if (!told.ok()) return told;
   const auto map = KnownMap(dir_->identity());
   if (!map.ok()) return map.status();
+  if (const ring::NodeInfo* known = map->FindNode(flags_.node); known != nullptr) {
+    for (const std::string& line : FindDriftOfFlags(flags_.zone, flags_.weight, *known)) {
+      LOG(WARNING) << line;
+    }
+  }
   ring::ClusterConfig config;
   config.cluster_name = map->cluster_name;
   config.shards = map->shards();
@@ -106,7 +122,9 @@ Result<ring::ClusterConfig> Server::OpenToJoin() {
 Status Server::Enter(proto::JoinCluster self, Duration timeout) {
   self.set_node(flags_.node.value());
   self.set_incarnation(wire::EncodeId(dir_->incarnation()));
+  AddSecret(trust_, &self);
   self.set_release(kVersion);
+  self.set_lease_ms(static_cast<std::uint32_t>(flags_.lease / std::chrono::milliseconds(1)));
   self.set_knows_level(features::kNewest.value());
   const auto own = wire::DecodeId<ClusterId>(dir_->identity().record().cluster_id(), "cluster id");
   if (!own.ok()) return own.status();
@@ -156,15 +174,15 @@ Status Server::OpenDir(const std::string& cluster_name) {
   disk_threads_ = *disk_threads;
   // Before anything is written, so that a second start by mistake leaves no trace. The listener
   // takes the port for good, later.
-  if (Status status = net::CheckListen(listen_); !status.ok()) return status;
-  if (const Status status = http_listen_.empty() ? Status::Ok() : net::CheckListen(http_listen_);
-      !status.ok()) {
-    return {status.code(), "http_listen: " + status.message()};
-  }
+  if (Status status = CheckPorts(listen_, http_listen_); !status.ok()) return status;
   auto dir = DataDir::Open(flags_.data_dir, flags_.node, cluster_name);
   if (!dir.ok()) return dir.status();
   dir_ = *std::move(dir);
   dir_locked_at_ = net::MonotonicNow();
+  if (dir_->identity().has_record()) {
+    const Status lease = meta::CheckLease(dir_->identity().record(), flags_.lease);
+    if (!lease.ok()) return lease;
+  }
   if (dir_->identity().has_map()) {
     const Status kept = CheckNoDowngrade(auth::ProtectionOf(dir_->identity().map().protection()));
     if (!kept.ok()) return kept;

@@ -4,7 +4,9 @@
 #include <vector>
 
 #include "net/clocks.h"
+#include "server/join.h"
 #include "server/server.h"
+#include "wire/status_codec.h"
 
 namespace ringfort::server {
 
@@ -70,9 +72,14 @@ void Server::OnRequests(std::span<net::IncomingRequest> batch) {
   incoming.reserve(batch.size());
   const MonotonicTime begin = net::MonotonicNow();
   for (net::IncomingRequest& one : batch) {
-    incoming.push_back(ForNode(std::move(one), begin, /*may_trace=*/true));
+    node::Incoming asked = ForNode(std::move(one), begin, /*may_trace=*/true);
+    if (const Status fits = CheckSecret(trust_, asked.request.meta().join()); !fits.ok()) {
+      asked.reply(wire::ErrorResponse(fits));
+    } else {
+      incoming.push_back(std::move(asked));
+    }
   }
-  node_->Handle(std::move(incoming));
+  if (!incoming.empty()) node_->Handle(std::move(incoming));
 }
 
 node::Incoming Server::ForNode(net::IncomingRequest&& request, MonotonicTime begin,

@@ -54,7 +54,7 @@ TEST(Golden, EveryFormatOfEveryReleaseIsRead) {
       EXPECT_TRUE(status.ok()) << release.path() << ": " << name << ": " << status.ToString();
     }
   }
-  EXPECT_EQ(releases, 19);
+  EXPECT_EQ(releases, 20);
 }
 
 TEST(Golden, WhatALevelAddsIsWrittenAsWhenItWasReleased) {

@@ -1111,6 +1111,17 @@ std::vector<Sample> SpareRoom() {
   return samples;
 }
 
+std::vector<Sample> FlagsOfAJoin() {
+  std::vector<Sample> samples;
+  proto::Request request;
+  request.mutable_meta()->mutable_join()->set_lease_ms(200);
+  Add(&samples, "request/meta/join/lease", request);
+  request.mutable_meta()->mutable_join()->mutable_secret()->set_proof("proof");
+  request.mutable_meta()->mutable_join()->mutable_secret()->set_is_required(true);
+  Add(&samples, "request/meta/join/secret", request);
+  return samples;
+}
+
 /// The first two are as old as the log.
 std::vector<Sample> Notes() {
   std::vector<Sample> samples;
@@ -1148,7 +1159,8 @@ std::vector<Release> Releases() {
           {"0.11.0", BadDisks()},
           {"0.11.1", LogWait()},
           {"0.11.2", Notes()},
-          {"0.11.3", SpareRoom()}};
+          {"0.11.3", SpareRoom()},
+          {"0.11.4", FlagsOfAJoin()}};
 }
 
 std::vector<Sample> LevelOne() {

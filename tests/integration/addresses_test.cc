@@ -161,6 +161,22 @@ TEST_F(AddressesTest, OfTwoThatJoinWithOneIdOneIsRefused) {
   EXPECT_FALSE(ended(1 - refused));
 }
 
+// [lease.longest-promise]
+TEST_F(AddressesTest, ANodeWithTooLongALeaseIsNotTakenIn) {
+  cluster_.StartAll();
+  Client client = cluster_.Connect();
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(client); }));
+  Process joins({ServerBinary(), "--node=9", "--log_segment_mb=8", "--log_mb=64", "--lease_ms=5000",
+                 "--election_timeout_ms=60000", "--join=" + cluster_.address(1),
+                 "--listen=" + cluster_.NewAddress(), "--data_dir=" + NewFile()},
+                NewFile());
+  EXPECT_EQ(joins.Wait(seconds(30)), 1);
+  EXPECT_THAT(joins.Output(), HasSubstr("--lease_ms=5000: the cluster was created with promises"));
+  const auto state = client.ClusterState();
+  ASSERT_TRUE(state.ok()) << state.status().ToString();
+  EXPECT_EQ(state->nodes.size(), 3);
+}
+
 // As on two machines whose configs say the same, and where both listen on all addresses.
 TEST_F(AddressesTest, OfTwoThatAreConfiguredAsOneNodeTheSecondIsRefused) {
   cluster_.StartAll();

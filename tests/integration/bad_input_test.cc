@@ -184,7 +184,27 @@ TEST_F(BadInput, WrongDirectories) {
                  "--http_listen=" + cluster_.address(1)},
                 1, "http_listen: ");
   EXPECT_FALSE(std::filesystem::exists(second));
+  // So it would where it takes that port itself.
+  const std::string port = std::to_string(FreePort());
+  const auto joins = [&](const std::string& node, const std::string& flag) {
+    return std::vector<std::string>{ServerBinary(),         "--join=" + cluster_.address(1),
+                                    "--node=" + node,       "--listen=127.0.0.1:" + port,
+                                    "--data_dir=" + second, flag};
+  };
+  ExpectRefused(joins("2", "--http_listen=localhost:" + port), 1, "give its pages another port");
+  EXPECT_FALSE(std::filesystem::exists(second));
+  // A join is refused for its id, and tried again with another.
+  EXPECT_THAT(Run(joins("1", "--log_mb=256")).output, HasSubstr("node 1 is a member already"));
+  ExpectRefused(joins("2", "--log_mb=256"), 1, "holds no cluster's data yet (delete it");
   EXPECT_EQ(cluster_.Stop(1), 0);
+
+  // A start that is refused for its lease gives nothing up.
+  const std::filesystem::path log = cluster_.data_dir(1) / "log";
+  std::filesystem::rename(log, scratch_.path() / "unmounted");
+  std::vector<std::string> long_lease = WordsWith("--lease_ms=5000");
+  long_lease.insert(long_lease.end(), {"--election_timeout_ms=60000", "--start_empty"});
+  ExpectRefused(long_lease, 1, "--lease_ms=5000");
+  std::filesystem::rename(scratch_.path() / "unmounted", log);
 
   // Another node's, another cluster's.
   const std::string two =

@@ -514,18 +514,40 @@ TEST_F(TrustTest, NewCertificatesCountWithoutARestart) {
   await_every_node();
 }
 
-TEST_F(TrustTest, ANodeWithAnotherSecretStaysOutsideAndIsToldOf) {
-  const auto secret = [this](char byte) {
-    const std::string file = certs_ + "/" + byte;
-    EXPECT_TRUE(tls::WriteNewFile(file, std::string(32, byte), true).ok());
-    return std::vector{"--cluster_secret=" + file};
+/// The flag for a new secret of that byte.
+std::vector<std::string> NewSecret(const std::string& dir, char byte) {
+  const std::string file = dir + "/" + byte;
+  EXPECT_TRUE(tls::WriteNewFile(file, std::string(32, byte), true).ok());
+  return {"--cluster_secret=" + file};
+}
+
+TEST_F(TrustTest, ANodeWithoutTheSecretIsNotTakenIn) {
+  const auto right = NewSecret(certs_, 'r');
+  for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Start(node, right);
+  Client client = Connect("");
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(client); }));
+  const auto nodes = [&] {
+    const auto state = client.ClusterState();
+    return state.ok() ? state->nodes.size() : 0;
   };
-  const auto right = secret('r');
+  cluster_.StartJoining(4);
+  EXPECT_EQ(cluster_.AwaitEnd(4, seconds(30)), 1);
+  EXPECT_TRUE(cluster_.Says(4, "it has no secret, and the cluster has one"));
+  cluster_.Start(4, NewSecret(certs_, 'w'));
+  EXPECT_EQ(cluster_.AwaitEnd(4, seconds(30)), 1);
+  EXPECT_TRUE(cluster_.Says(4, "it has another secret than the cluster"));
+  EXPECT_EQ(nodes(), 3);
+  cluster_.Start(4, right);
+  EXPECT_TRUE(Eventually(seconds(30), [&] { return nodes() == 4; })) << cluster_.Output(4);
+}
+
+TEST_F(TrustTest, ANodeWithAnotherSecretStaysOutsideAndIsToldOf) {
+  const auto right = NewSecret(certs_, 'r');
   for (std::uint32_t node = 1; node <= 3; ++node) cluster_.Start(node, right);
   Client client = Connect("");
   ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.CaughtUp(client); }));
   cluster_.Kill(3);
-  cluster_.Start(3, secret('w'));
+  cluster_.Start(3, NewSecret(certs_, 'w'));
   EXPECT_TRUE(client.Put("key", "value").ok());
   EXPECT_TRUE(Eventually(seconds(30), [&] {
     const auto events = client.Events({.list = EventList::kCluster});

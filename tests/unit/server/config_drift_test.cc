@@ -54,5 +54,15 @@ TEST_F(ConfigDriftTest, WhatElseDoesNotCountIsSaid) {
                                    HasSubstr("node 4")));
 }
 
+TEST_F(ConfigDriftTest, FlagsOfAJoinThatDoNotCountAreSaid) {
+  ring::NodeInfo known = map_.nodes[0];
+  known.weight = 2;
+  EXPECT_THAT(FindDriftOfFlags("z", 2, known), IsEmpty());
+  EXPECT_THAT(FindDriftOfFlags("", 1, known), IsEmpty());
+  EXPECT_THAT(FindDriftOfFlags("y", 3, known),
+              ElementsAre(HasSubstr("--zone=y of node 1 does not count: it is in \"z\""),
+                          HasSubstr("--weight=3 of node 1 does not count: it has 2")));
+}
+
 }  // namespace
 }  // namespace ringfort::server
