@@ -216,6 +216,8 @@ void MoveSteps::ChangeVoters(ShardId shard, const ring::Move& move, const LastSh
     bool waits = false;
     for (const NodeId node : move.to) {
       if (!Contains(healthy, node) || reports_.IsStalled(node, now_)) continue;
+      const auto is_cut = [&](NodeId one) { return reports_.IsCut(node, one, now_); };
+      if (std::ranges::any_of(fresh, is_cut)) continue;  // It could not end the move.
       // Not for room on a disk: the moves that would make it wait for this one.
       waits = waits || !fresh_may_lead || !MayLead(node, storage::DiskRoom::kExhausted);
       if (!MayLead(node, worst)) continue;

@@ -251,9 +251,10 @@ void MetaPrimary::RunTransfer(const std::string& who, const proto::TransferPrima
   }
   const std::vector<NodeId> healthy = reports_.HealthyVoters(*news, services_.control->Now());
   if (!std::ranges::contains(healthy, to)) {
-    return answer(Status(Code::kConditionFailed,
-                         name + " cannot be led by " + Name(to) +
-                             " now: it is down or lags (start it, or try again later)"));
+    return answer(
+        Status(Code::kConditionFailed,
+               name + " cannot be led by " + Name(to) +
+                   " now: it is down, is cut off or lags (start it, or try again later)"));
   }
   if (steps_.slow_disks.contains(to)) {
     return answer(

@@ -189,7 +189,10 @@ std::vector<NodeId> Reports::HealthyVoters(const LastShardReport& news, Monotoni
     const FollowerReport* follower = news.Find(voter.node);
     const bool keeps_up =
         voter.node == news.primary || (follower != nullptr && follower->caught_up);
-    if (keeps_up && IsAlive(voter.node, now)) healthy.push_back(voter.node);
+    // A follower of an idle shard has all entries, also when it is cut off.
+    if (keeps_up && IsAlive(voter.node, now) && !IsCut(news.primary, voter.node, now)) {
+      healthy.push_back(voter.node);
+    }
   }
   return healthy;
 }

@@ -136,7 +136,7 @@ class Reports {
   [[nodiscard]] bool IsCut(NodeId one, NodeId other, MonotonicTime now) const;
   /// For how long it is stalled, or else silent, but not for longer than since `begin`.
   [[nodiscard]] Duration OutFor(NodeId node, MonotonicTime begin, MonotonicTime now) const;
-  /// The voters on nodes that are alive, and are the primary or caught up.
+  /// The voters on nodes that are alive, and are the primary, or caught up and not cut off from it.
   [[nodiscard]] std::vector<NodeId> HealthyVoters(const LastShardReport& news,
                                                   MonotonicTime now) const;
 

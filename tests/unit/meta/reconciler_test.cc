@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <format>
+#include <ranges>
 #include <set>
 #include <vector>
 
@@ -528,24 +530,71 @@ TEST_F(ReconcilerTest, AMoveToAFullDiskHoldsUpNoOtherRepair) {
   }
 }
 
-// [member.moves-go-on]. Either of the two may be the one that says it.
+// [member.moves-go-on]. Of each link, and whichever of its ends says it.
 TEST_F(ReconcilerTest, AMoveOverACutLinkHoldsUpNoOther) {
-  for (const bool primary_says : {false, true}) {
-    PretendCluster cluster(3, 64, 3, 1);
-    const NodeId primary(2);
-    const NodeId cut_off = cluster.Join();
-    cluster.nodes[primary_says ? primary : cut_off].unheard = {primary_says ? cut_off : primary};
+  std::size_t stuck = 0;
+  for (const auto [one, other] :
+       std::views::cartesian_product(std::views::iota(1U, 6U), std::views::iota(1U, 6U))) {
+    if (one == other) continue;
+    SCOPED_TRACE(std::format("{} does not hear {}", one, other));
+    PretendCluster cluster(3, 32, 3, one);
     cluster.Join();
-    Run(&cluster, std::chrono::seconds(120));
-    EXPECT_FALSE(cluster.state.map.moves.empty());
+    cluster.Join();
+    cluster.nodes[NodeId(one)].unheard = {NodeId(other)};
+    Run(&cluster, std::chrono::seconds(3));
+    ASSERT_TRUE(cluster.Change(proto::ChangeNode::DRAIN, NodeId(3)).ok());
+    Run(&cluster, std::chrono::seconds(90));
+    stuck += cluster.state.map.moves.size();
     for (const auto& [shard, move] : cluster.state.map.moves) {
-      EXPECT_THAT(cluster.last.moves[shard].stuck,
-                  testing::HasSubstr("node 4 and its primary, node 2, do not hear each other"))
+      EXPECT_THAT(cluster.last.moves[shard].stuck, testing::HasSubstr("do not hear each other"))
           << shard << ": " << cluster.last.moves[shard].stage;
     }
-    for (auto& [id, node] : cluster.nodes) node.unheard.clear();
+    cluster.nodes[NodeId(one)].unheard.clear();
     EXPECT_TRUE(cluster.Settle());
     ExpectNothingWrong(cluster);
+  }
+  EXPECT_GT(stuck, 0);
+}
+
+// [member.moves-go-on]. A cut between two old voters holds no move up.
+TEST_F(ReconcilerTest, AMoveHandsNoRoleOverACutLink) {
+  for (const bool is_new_node : {true, false}) {
+    PretendCluster cluster(3, 64, 3, 1);
+    const NodeId drained(3);
+    const NodeId one(1);
+    const NodeId other(is_new_node ? 4 : 2);
+    cluster.nodes[one].unheard = {other};
+    Run(&cluster, std::chrono::seconds(10));
+    cluster.state.paused = true;
+    cluster.Join();
+    Run(&cluster, std::chrono::seconds(10));
+    ASSERT_TRUE(cluster.Change(proto::ChangeNode::DRAIN, drained).ok());
+    std::vector<std::size_t> led;
+    for (std::size_t i = 0; i < cluster.shards.size(); ++i) {
+      if (cluster.shards[i].primary == drained) led.push_back(i);
+    }
+    ASSERT_FALSE(led.empty());
+    cluster.state.paused = false;
+    Run(&cluster, std::chrono::seconds(120));
+    for (const std::size_t i : led) {
+      const ShardId shard(static_cast<std::uint32_t>(i));
+      EXPECT_FALSE(cluster.state.map.moves.contains(shard))
+          << shard << ": " << cluster.last.moves[shard].stuck;
+    }
+    ExpectNothingWrong(cluster);
+  }
+}
+
+// [member.moves-go-on]
+TEST_F(ReconcilerTest, AVoterThatIsCutOffFromItsPrimaryIsNotHealthy) {
+  PretendCluster cluster(3, 16, 3, 1);
+  cluster.nodes[NodeId(3)].unheard = {NodeId(2)};
+  Run(&cluster, std::chrono::seconds(10));
+  for (ShardId shard; shard <= cluster.state.map.meta_shard(); ++shard) {
+    const LastShardReport& news = *cluster.reports.Of(shard);
+    EXPECT_EQ(cluster.reports.HealthyVoters(news, cluster.now).size(),
+              news.primary == NodeId(1) ? 3 : 2)
+        << shard;
   }
 }
 
