@@ -513,6 +513,22 @@ TEST(Findings, ANodeThatOnlyTheMetaGroupDoesNotHear) {
   ExpectOne(sample, Severity::kWarning, "node 2 does not report to the meta group", "12.0 s");
 }
 
+TEST(Findings, ACutLink) {
+  Sample sample;
+  std::vector<CounterView>& counters = sample.reports[2].status->counters;
+  counters.push_back({"peer_1_acknowledged_ms_ago", 40});
+  ExpectOne(sample, Severity::kWarning, "1 link is cut", "2 with 3");
+  counters.push_back({"peer_2_acknowledged_ms_ago", 40});
+  EXPECT_TRUE(sample.Diagnosed().empty());
+  counters.back().value = 9000;
+  sample.reports[1].status->counters.push_back({"peer_1_acknowledged_ms_ago", 40});
+  ExpectOne(sample, Severity::kWarning, "1 link is cut", "2 with 3");
+  sample.reports[1].status->uptime = seconds(1);
+  EXPECT_TRUE(sample.Diagnosed().empty()) << "it may still dial";
+  sample.TakeDown(2);
+  EXPECT_FALSE(Finds(sample.Diagnosed(), Severity::kWarning, "1 link is cut"));
+}
+
 TEST(Findings, ANodeThatOnlyWeDoNotReach) {
   Sample sample;
   sample.reports[2].status.reset();

@@ -112,7 +112,8 @@ class Diagnosis {
         Add(Severity::kWarning, NodeName(report.node.id) + " does not report to the meta group",
             "it answers here, and was not heard of there for " +
                 cli::DurationText(summary->since_heard),
-            "look at the network between it and " + NodeName(state_->meta_primary));
+            "look at the network between it and " + NodeName(state_->meta_primary) +
+                ", or let a node lead that hears it: ringfortctl transfer meta NODE");
       }
       if (!status.waiting_for.empty() && !IsOldCopy(status)) {  // Said with its replicas.
         Add(Severity::kWarning, NodeName(report.node.id) + " does not serve yet",
@@ -251,7 +252,7 @@ class Diagnosis {
       Add(Severity::kWarning,
           ShardNames(on_the_edge) + (on_the_edge.size() == 1 ? " is" : " are") +
               " one failure from losing the majority",
-          "other replicas are down or have not caught up",
+          "other replicas are down or cut off, or have not caught up",
           "start the nodes that are down, or wait until they have caught up; "
           "--snapshot_bytes_per_second bounds how fast one is filled");
     }

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -129,12 +131,12 @@ void AddApplyLag(const std::string& name, std::chrono::milliseconds lag, Finding
        "the disk is idle and has room, restart the node"});
 }
 
-/// Of a counter peer_N_refused: N. Empty: it is another counter.
-std::string RefusedPeer(const std::string& counter) {
+/// Of a counter peer_N that ends with `after`: N. Empty: it is another counter.
+std::string PeerOf(const CounterView& counter, std::string_view after) {
   constexpr std::string_view kBefore = "peer_";
-  constexpr std::string_view kAfter = "_refused";
-  if (!counter.starts_with(kBefore) || !counter.ends_with(kAfter)) return {};
-  return counter.substr(kBefore.size(), counter.size() - kBefore.size() - kAfter.size());
+  const std::string& name = counter.name;
+  if (!name.starts_with(kBefore) || !name.ends_with(after)) return {};
+  return name.substr(kBefore.size(), name.size() - kBefore.size() - after.size());
 }
 
 /// What it said counts as lost: nothing is harmed, but a node that lies is ill or none of ours.
@@ -209,13 +211,7 @@ void AddHot(const std::string& name, const ReplicaView& replica, Findings* findi
 /// Of a counter peer_N_round_trip_us that is too high: N. Otherwise empty.
 std::string SlowPeer(const CounterView& counter) {
   constexpr std::uint64_t kRoundTripMaxUs = 50'000;
-  constexpr std::string_view kBefore = "peer_";
-  constexpr std::string_view kAfter = "_round_trip_us";
-  const std::string& name = counter.name;
-  if (counter.value < kRoundTripMaxUs || !name.starts_with(kBefore) || !name.ends_with(kAfter)) {
-    return {};
-  }
-  return name.substr(kBefore.size(), name.size() - kBefore.size() - kAfter.size());
+  return counter.value < kRoundTripMaxUs ? "" : PeerOf(counter, "_round_trip_us");
 }
 
 void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool all_served,
@@ -296,7 +292,7 @@ void AddOfNode(const survey::NodeReport& report, std::size_t shard_count, bool a
                            "it runs with --plain_clients or --unproved_peers",
                            "start it without these once all others are switched over"});
     }
-    if (const std::string peer = RefusedPeer(counter.name); !peer.empty()) {
+    if (const std::string peer = PeerOf(counter, "_refused"); !peer.empty()) {
       AddRefused(name, peer, counter.value, findings);
     }
     if (counter.name == "stores_quarantined") {
@@ -338,6 +334,37 @@ void AddUnequal(const survey::ShardReport& shard, Findings* findings) {
                          "as of log index " + std::to_string(index) + " there is on " + why,
                          "ringfortctl verify --shard=" + name + " says what to do"});
   }
+}
+
+/// Between nodes that both answer here.
+void AddCutLinks(const survey::Survey& survey, Findings* findings) {
+  // More than three of the slowest heartbeats, and than a first dial takes.
+  constexpr std::chrono::milliseconds kUnheardMax{8000};
+  const auto has_dialed = [&](const survey::NodeReport& report) {
+    return report.status && report.status->uptime > kUnheardMax &&
+           report.status->waiting_for.empty() && report.node.state != NodeState::kRemoved;
+  };
+  std::set<std::pair<std::uint32_t, std::uint32_t>> cuts;
+  for (const survey::NodeReport& report : survey.nodes | std::views::filter(has_dialed)) {
+    // A peer that it has never heard has no counter.
+    std::map<std::string, bool> is_heard;
+    for (const CounterView& counter : report.status->counters) {
+      const std::string peer = PeerOf(counter, "_acknowledged_ms_ago");
+      if (!peer.empty()) is_heard[peer] = std::cmp_less_equal(counter.value, kUnheardMax.count());
+    }
+    if (is_heard.empty()) continue;  // It does not report to the meta group either.
+    for (const survey::NodeReport& peer : survey.nodes | std::views::filter(has_dialed)) {
+      if (&peer == &report || is_heard[std::to_string(peer.node.id)]) continue;
+      cuts.emplace(std::minmax(report.node.id, peer.node.id));
+    }
+  }
+  if (cuts.empty()) return;
+  std::vector<std::string> pairs;
+  for (const auto& [one, other] : cuts) pairs.push_back(std::format("{} with {}", one, other));
+  findings->push_back({Severity::kWarning,
+                       Plural(cuts.size(), "link") + (cuts.size() == 1 ? " is" : " are") + " cut",
+                       "these nodes run, and exchange no heartbeats: " + survey::SomeOf(pairs),
+                       "look at the network between them, and at their logs"});
 }
 
 void AddCrowded(const survey::Survey& survey, Findings* findings) {
@@ -388,6 +415,7 @@ std::vector<Finding> ReplicaFindings(const survey::Survey& survey, bool meta_ser
     if (report.status) AddOfNode(report, survey.map.shards.size(), all_served, &findings);
   }
   for (const survey::ShardReport& shard : survey.shards) AddUnequal(shard, &findings);
+  AddCutLinks(survey, &findings);
   AddCrowded(survey, &findings);
   return findings;
 }
