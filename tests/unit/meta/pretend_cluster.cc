@@ -92,8 +92,12 @@ void PretendCluster::LiveOn(Shard* shard) {
   raft::ForEachMember(shard->members, [&](const raft::Member& member) {
     const Node& node = nodes.at(member.node);
     if (node.voids.contains(id) || node.is_filled_slowly) return;
-    if (node.unheard.contains(shard->primary)) return;
-    if (nodes.at(shard->primary).unheard.contains(member.node)) return;
+    if (node.unheard.contains(shard->primary) ||
+        nodes.at(shard->primary).unheard.contains(member.node)) {
+      // What a learner has shown to the primary before counts no more.
+      if (!raft::IsVoter(shard->members, member.id)) shard->caught_up.erase(member.id);
+      return;
+    }
     if (node.alive && random.OneIn(3)) shard->caught_up.insert(member.id);
   });
 }
