@@ -3,6 +3,6 @@
 
 namespace ringfort {
 
-inline constexpr char kVersion[] = "0.11.4";
+inline constexpr char kVersion[] = "0.11.5";
 
 }  // namespace ringfort

@@ -245,6 +245,8 @@ bool MoveSteps::MayLead(NodeId node, storage::DiskRoom worst) const {
 
 // [member.moves-go-on]
 bool MoveSteps::CannotBeReady(NodeId node) const {
+  const auto is_cut = [&](NodeId peer) { return reports_.IsCut(node, peer, now_); };
+  if (std::ranges::any_of(reports_.Of(node)->unheard_peers, is_cut)) return true;
   if (!without_majority_) {
     without_majority_.emplace();
     const auto works = [this](NodeId one) {

@@ -56,7 +56,8 @@ class MoveSteps {
                     Progress* progress) const;
   void ChangeVoters(ShardId shard, const ring::Move& move, const LastShardReport& news,
                     const Nodes& fresh, Progress* progress);
-  /// Whether one of its shards has no majority. It is not ready then, however well the others do.
+  /// Whether one of its links is cut, or one of its shards has no majority. It is not ready then,
+  /// however well its other shards do. Of a node that has reported.
   [[nodiscard]] bool CannotBeReady(NodeId node) const;
 
   const State& state_;

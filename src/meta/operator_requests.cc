@@ -8,6 +8,7 @@
 
 #include "meta/access_changes.h"
 #include "meta/changes.h"
+#include "meta/cut_links.h"
 #include "meta/events.h"
 #include "meta/meta_primary.h"
 #include "meta/names.h"
@@ -249,17 +250,16 @@ void MetaPrimary::RunTransfer(const std::string& who, const proto::TransferPrima
     return answer(
         Status(Code::kUnavailable, "no node says that it leads " + name + " (try again)"));
   }
-  const std::vector<NodeId> healthy = reports_.HealthyVoters(*news, services_.control->Now());
-  if (!std::ranges::contains(healthy, to)) {
-    return answer(
-        Status(Code::kConditionFailed,
-               name + " cannot be led by " + Name(to) +
-                   " now: it is down, is cut off or lags (start it, or try again later)"));
+  const auto refuse = [&](const std::string& why) {
+    answer(Status(Code::kConditionFailed, name + " cannot be led by " + Name(to) + " now: " + why));
+  };
+  const MonotonicTime now = services_.control->Now();
+  if (!std::ranges::contains(reports_.HealthyVoters(*news, now), to)) {
+    return refuse("it is down, is cut off or lags (start it, or try again later)");
   }
-  if (steps_.slow_disks.contains(to)) {
-    return answer(
-        Status(Code::kConditionFailed, name + " cannot be led by " + Name(to) +
-                                           " now: its disk is slow (see ringfortctl doctor)"));
+  if (steps_.slow_disks.contains(to)) return refuse("its disk is slow (see ringfortctl doctor)");
+  if (CutLinks(state_->map, reports_, now).StaysWorse(to, shard, *news)) {
+    return refuse("it hears fewer nodes than " + Name(news->primary) + " (see ringfortctl doctor)");
   }
   // Preferred from now on, or the next round would take it back.
   State next = *state_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "features/features.h"
+#include "meta/cut_links.h"
 #include "meta/move_stage.h"
 #include "meta/move_steps.h"
 #include "meta/moved_nodes.h"
@@ -79,6 +80,7 @@ class Round {
     steps_.slow_disks = FindSlowDisks(state().map, reports_, options_.slow_sync, now_);
     PreferPrimaries();
     RelieveSlowDisks();
+    LeadAroundCutLinks();
     if (changed_) {
       CountVersion(before_, &*changed_);
       if (!(*changed_ == before_)) steps_.next = std::move(changed_);
@@ -324,33 +326,66 @@ class Round {
       const NodeId preferred = state().map.PlaceOf(shard).front();
       if (news->primary == preferred || !moves_.MayLead(preferred, storage::DiskRoom::kEnough))
         continue;
-      if (Contains(QuickVoters(*news), preferred)) moves_.Give(shard, *news, TransferTo{preferred});
+      if (!Contains(QuickVoters(*news), preferred)) continue;
+      if (!cut_links().IsWorse(preferred, shard, *news))
+        moves_.Give(shard, *news, TransferTo{preferred});
     }
   }
 
   // [liveness.slow-disk]
   void RelieveSlowDisks() {
     if (steps_.slow_disks.empty()) return;
-    std::set<ShardId> busy;
-    for (const Order& order : steps_.orders) busy.insert(order.shard);
-    for (const auto& [shard, progress] : steps_.moves) {
-      if (progress.begun) busy.insert(shard);  // A successor would begin its snapshot anew.
-    }
+    const std::set<ShardId> ordered = ShardsWithOrders();
     for (ShardId shard; shard <= state().map.meta_shard(); ++shard) {
       const LastShardReport* news = LedNow(shard);
       if (news == nullptr || !steps_.slow_disks.contains(news->primary)) continue;
-      if (news->changing || busy.contains(shard)) continue;
+      if (news->changing || ordered.contains(shard) || IsUnderWay(shard)) continue;
       Nodes successors = QuickVoters(*news);
       // Else each commit waits for a slow disk, whoever leads.
       if (2 * successors.size() <= news->members.voters.size()) continue;
-      std::erase_if(successors, [&](NodeId node) {
-        return !Contains(state().map.TargetOf(shard), node) ||
-               !moves_.MayLead(node, storage::DiskRoom::kEnough);
-      });
-      if (successors.empty()) continue;
-      moves_.Give(shard, *news, TransferTo{successors[shard.value() % successors.size()]});
+      std::erase_if(successors,
+                    [&](NodeId node) { return cut_links().IsWorse(node, shard, *news); });
+      HandOver(shard, *news, std::move(successors));
     }
   }
+
+  // [liveness.cut-link]
+  void LeadAroundCutLinks() {
+    const CutLinks cuts = cut_links();
+    if (!cuts.AreThereAny()) return;
+    const std::set<ShardId> ordered = ShardsWithOrders();
+    for (ShardId shard; shard <= state().map.meta_shard(); ++shard) {
+      const LastShardReport* news = LedNow(shard);
+      if (news == nullptr || reports_.Of(news->primary)->unheard_peers.empty()) continue;
+      if (news->changing || ordered.contains(shard)) continue;
+      if (IsUnderWay(shard) && !cuts.HoldsMoveUp(shard, *news)) continue;
+      Nodes successors = QuickVoters(*news);
+      std::erase_if(successors, [&](NodeId node) { return !cuts.StaysBetter(node, shard, *news); });
+      HandOver(shard, *news, std::move(successors));
+    }
+  }
+
+  // To one of these that stays in the shard and may lead, if there is any.
+  void HandOver(ShardId shard, const LastShardReport& news, Nodes successors) {
+    std::erase_if(successors, [&](NodeId node) {
+      return !Contains(state().map.TargetOf(shard), node) ||
+             !moves_.MayLead(node, storage::DiskRoom::kEnough);
+    });
+    if (successors.empty()) return;
+    moves_.Give(shard, news, TransferTo{successors[shard.value() % successors.size()]});
+  }
+
+  [[nodiscard]] std::set<ShardId> ShardsWithOrders() const {
+    return {std::from_range, steps_.orders | std::views::transform(&Order::shard)};
+  }
+
+  // Of its move. Another primary would begin the snapshots anew.
+  [[nodiscard]] bool IsUnderWay(ShardId shard) const {
+    const auto move = steps_.moves.find(shard);
+    return move != steps_.moves.end() && move->second.begun;
+  }
+
+  [[nodiscard]] CutLinks cut_links() const { return {state().map, reports_, now_}; }
 
   [[nodiscard]] Nodes QuickVoters(const LastShardReport& news) const {
     Nodes voters = reports_.HealthyVoters(news, now_);

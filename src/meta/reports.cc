@@ -35,6 +35,14 @@ std::optional<LastShardReport> Decode(NodeId from, const proto::LedReport& led) 
   return news;
 }
 
+std::set<NodeId> UnheardPeers(const proto::NodeReport& report) {
+  std::set<NodeId> peers;
+  for (const std::uint32_t peer : report.unheard_peers()) {
+    if (peers.size() < kPeersMax) peers.insert(NodeId(peer));
+  }
+  return peers;
+}
+
 }  // namespace
 
 const FollowerReport* LastShardReport::Find(NodeId node) const {
@@ -47,6 +55,7 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   const LastNodeReport* known = Of(from.node);
   const bool same = known != nullptr && known->identity == from;
   if (report.base() != 0 && (!same || report.base() != known->sequence)) return false;
+  const bool goes_on = same && IsAlive(from.node, now);
   LastNodeReport& node = nodes_[from.node];
   std::set<ShardId>& said_to_lead = said_to_lead_[from.node];
   if (report.base() == 0) {
@@ -75,10 +84,9 @@ bool Reports::Take(const env::PeerIdentity& from, const proto::NodeReport& repor
   for (const std::uint32_t shard : report.void_shards()) {
     if (ShardId(shard) <= last_) node.voids.insert(ShardId(shard));
   }
-  node.unheard_peers.clear();
-  for (const std::uint32_t peer : report.unheard_peers()) {
-    if (node.unheard_peers.size() < kPeersMax) node.unheard_peers.insert(NodeId(peer));
-  }
+  std::set<NodeId> unheard = UnheardPeers(report);
+  if (!goes_on || unheard != node.unheard_peers) node.unheard_peers_since = now;
+  node.unheard_peers = std::move(unheard);
   node.log_stalled = std::chrono::milliseconds(report.log_stalled_ms());
   if (node.log_stalled > kDeadAfter) {
     node.stalled_at = now;

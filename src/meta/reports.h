@@ -46,6 +46,8 @@ struct LastNodeReport {
   std::set<ShardId> voids;
   /// Peers that it has not heard for some seconds.
   std::set<NodeId> unheard_peers;
+  /// Since when this process has reported just these, without a gap.
+  MonotonicTime unheard_peers_since = kNever;
   /// For how long its log has waited for the disk by now.
   Duration log_stalled{0};
   /// When this process last reported more than kDeadAfter of that.

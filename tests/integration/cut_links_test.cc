@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <fstream>
 #include <iostream>
@@ -204,6 +205,24 @@ class CutLinks : public testing::Test {
 TEST_F(CutLinks, AreBackWithin500MillisecondsOfTheHeal) {
   CutEachWay(seconds(1));
   CutEachWay(seconds(5));
+}
+
+// [liveness.cut-link]. The run: two thirds of the shards had two current copies, the meta group
+// took node 2 for dead, and a polite stop of either end took its whole 30 s.
+TEST_F(CutLinks, TheNodeThatHearsBothEndsLeads) {
+  Client& client = **client_;
+  ASSERT_TRUE(Eventually(seconds(30), [&] { return Settled(client); }));
+  const auto third_leads_all = [&] {
+    const auto state = client.ClusterState();
+    const auto is_well = [](const NodeSummaryView& node) { return node.alive && node.ready; };
+    return state.ok() && state->meta_primary == 3 && state->nodes[2].primaries == shards_ &&
+           std::ranges::all_of(state->nodes, is_well);
+  };
+  machines_->Set({{1, 2}, {2, 1}}, {.cut = true});
+  ASSERT_TRUE(Eventually(seconds(40), third_leads_all));
+  nodes_[1]->Signal(SIGTERM);
+  EXPECT_EQ(nodes_[1]->Wait(seconds(15)), 0) << nodes_[1]->Output();
+  PutAllWithin(seconds(10), "value");
 }
 
 // The run: another continent. No SYN was waited for long enough, and no round of a read.

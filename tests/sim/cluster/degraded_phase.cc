@@ -1,4 +1,5 @@
-// What a cluster still has to serve while a fault of its disks lasts, or one comes to it at rest.
+// What a cluster still has to serve while a fault of a disk or link lasts, or one comes to it at
+// rest.
 #include <algorithm>
 #include <memory>
 
@@ -19,6 +20,7 @@ void World::DegradedPhase() {
     AwaitEqualReplicas();  // Who still waits for a snapshot would be one more fault.
   }
   if (options_.nodes >= 3) ProveRest();
+  if (options_.nodes >= 3 && random_.OneIn(2)) ProveCutLink();
   // A slow disk is found by its syncs, and a relaxed log has too few (decision 0088).
   if (options_.nodes >= 3 && !options_.relaxed) ProveSlowDisk();
 }
@@ -64,18 +66,58 @@ void World::ProveSlowDisk() {
   Complain("liveness", "writes go on waiting for one slow disk");
 }
 
-// [liveness.stalled-apply]
-void World::ProveStalledStore() {
-  // A primary that sends a snapshot may keep its role far longer. Between two steps of a move all
-  // shards look whole. Not every move ends: an operator may have paused them.
+// [liveness.cut-link]
+void World::ProveCutLink() {
+  if (!AwaitEndOfMoves()) return;  // The voter that hears both ends may be about to leave.
+  const auto one = static_cast<std::uint32_t>(1 + random_.Below(nodes_.size()));
+  const auto other =
+      static_cast<std::uint32_t>(1 + (one + random_.Below(nodes_.size() - 1)) % nodes_.size());
+  network_.Cut(one, other);
+  if (random_.OneIn(2)) network_.Cut(other, one);
+  events_.RunUntil(events_.now() + 2s);
+  ProveEveryShard();
+  bool keep_up = false;
+  for (int second = 0; second < 30 && !keep_up; ++second) keep_up = FollowersKeepUp();
+  if (!keep_up) {
+    SayWhere();
+    Complain("liveness", "one cut link keeps followers behind");
+  }
+  ProveEveryShard();
+  network_.MendAll();
+  events_.RunUntil(events_.now() + 2s);
+  AwaitEndOfMoves();
+  AwaitEqualReplicas();
+}
+
+bool World::FollowersKeepUp() {
+  const auto whole = std::make_shared<std::uint32_t>();
+  AskEveryStatus([whole](SimulatedNode* /*node*/, const proto::NodeStatus& status) {
+    const auto is_whole = [](const proto::ReplicaStatus& one) {
+      return one.serving() && std::ranges::all_of(one.followers(), [](const auto& follower) {
+               return follower.alive() && follower.lag_entries() == 0;
+             });
+    };
+    *whole += static_cast<std::uint32_t>(std::ranges::count_if(status.replicas(), is_whole));
+    *whole += is_whole(status.meta_replica());
+  });
+  return *whole == options_.shards + 1;
+}
+
+// Between two steps of a move all shards look whole.
+bool World::AwaitEndOfMoves() {
   const auto knows_of_moves = [](const auto& node) {
     return node->running() && node->node().has_record() && !node->node().map()->moves.empty();
   };
   const auto is_at_rest = [&] { return std::ranges::none_of(nodes_, knows_of_moves); };
-  if (!is_at_rest()) {
-    events_.RunUntil(events_.now() + 20s, is_at_rest);
-    AwaitEqualReplicas();
-  }
+  if (is_at_rest()) return true;
+  events_.RunUntil(events_.now() + 20s, is_at_rest);
+  AwaitEqualReplicas();
+  return is_at_rest();
+}
+
+// [liveness.stalled-apply]
+void World::ProveStalledStore() {
+  AwaitEndOfMoves();  // A primary that sends a snapshot may keep its role far longer.
   SimulatedNode& node = *nodes_[random_.Below(options_.nodes)];
   node.SetStoreStalled(true);
   for (int i = 0; i < 3; ++i) {

@@ -129,6 +129,12 @@ class World {
   void ProveStalledStore();
   void ProveExhaustedDisks();
   void ProveSlowDisk();
+  void ProveCutLink();
+  /// Whether each shard has a primary, and all of its followers have its log. Takes a second.
+  bool FollowersKeepUp();
+  /// Then it waits for equal replicas. False: some moves do not end; an operator may have paused
+  /// them.
+  bool AwaitEndOfMoves();
   /// A cluster that nobody asks keeps its primaries and links, and outlives a node that freezes.
   void ProveRest();
   /// To each shard and to the cluster map. It waits for no answer.

@@ -197,10 +197,9 @@ class MetaPrimaryTest : public testing::Test {
     return answered;
   }
   /// The node leads the meta group, alone of all that may.
-  void Report(std::uint32_t node) {
+  void Report(std::uint32_t node) { Send(node, LeadsMeta()); }
+  [[nodiscard]] proto::NodeReport LeadsMeta() const {
     proto::NodeReport report;
-    report.set_term(5);
-    report.set_sequence(1);
     proto::LedReport* led = report.add_led();
     led->set_shard(first_map_.shards());
     led->set_term(5);
@@ -209,6 +208,11 @@ class MetaPrimaryTest : public testing::Test {
       members.voters.push_back({ReplicaId(voter.value()), voter, Incarnation{1, 1}});
     }
     wire::EncodeMembers(members, led->mutable_members());
+    return report;
+  }
+  void Send(std::uint32_t node, proto::NodeReport report) {
+    report.set_term(5);
+    report.set_sequence(1);
     meta_->OnReport({NodeId(node), Incarnation{1, 1}, BootNumber(1)}, report);
   }
   void LeadAgain(std::uint64_t term) {
@@ -474,6 +478,27 @@ TEST_F(MetaPrimaryTest, TransfersSpeakOfTheMetaGroupByItsName) {
   const Status down = TransferMeta(2);
   EXPECT_EQ(down.code(), Code::kConditionFailed);
   EXPECT_NE(down.message().find("the meta group cannot be led by node 2 now"), std::string::npos);
+}
+
+// [liveness.cut-link]: it would not get the role, or lose it again.
+TEST_F(MetaPrimaryTest, ATransferToANodeThatHearsLessIsRefused) {
+  meta_->OnLeads(Term(5));
+  AnswerAll();
+  proto::NodeReport of_primary = LeadsMeta();
+  proto::FollowerReport* follower = of_primary.mutable_led(0)->add_followers();
+  follower->set_node(2);
+  follower->set_caught_up(true);
+  proto::NodeReport of_follower;
+  of_follower.add_unheard_peers(3);
+  for (int second = 0; second < 8; ++second) {
+    loop_.Pass(1s);
+    AnswerAll();
+    Send(1, of_primary);
+    Send(2, of_follower);
+  }
+  EXPECT_EQ(TransferMeta(2).message(),
+            "the meta group cannot be led by node 2 now: it hears fewer nodes than node 1 (see "
+            "ringfortctl doctor)");
 }
 
 class ManyShards : public MetaPrimaryTest, public testing::WithParamInterface<std::pair<int, int>> {

@@ -106,11 +106,12 @@ void PretendCluster::Report(NodeId id) {
   Node& node = nodes.at(id);
   proto::NodeReport report;
   report.set_sequence(++node.sequence);
-  report.set_ready(std::ranges::none_of(shards, [id](const Shard& shard) {
-    return shard.primary == NodeId() &&
+  report.set_ready(std::ranges::none_of(shards, [&](const Shard& shard) {
+    return (shard.primary == NodeId() || node.unheard.contains(shard.primary)) &&
            std::ranges::count(shard.members.voters, id, &raft::Member::node) > 0;
   }));
   for (const NodeId peer : node.unheard) report.add_unheard_peers(peer.value());
+  report.set_release(node.release);
   report.set_log_stalled_ms(node.log_stalled_ms);
   for (const std::uint32_t mean : node.log_sync_ms) report.add_log_sync_us(1000 * mean);
   report.set_disk_free_bytes(std::uint64_t{1} << 40);
@@ -220,7 +221,7 @@ void PretendCluster::Step() {
   now += std::chrono::milliseconds(250);
   for (Shard& shard : shards) LiveOn(&shard);
   for (const auto& [id, node] : nodes) {
-    if (node.alive) Report(id);
+    if (node.alive && node.is_heard) Report(id);
   }
   // Without a primary the meta group does nothing.
   if (shards.back().primary == NodeId()) return;

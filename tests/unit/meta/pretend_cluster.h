@@ -40,6 +40,9 @@ class PretendCluster {
     /// It says that it does not hear these; they catch up in no shard that it leads, nor it in
     /// theirs.
     std::set<NodeId> unheard = {};
+    /// Else it works, but its reports do not arrive.
+    bool is_heard = true;
+    std::string release = {};
     std::uint32_t log_stalled_ms = 0;
     /// None: a tebibyte, as is free.
     std::optional<std::uint64_t> spare_bytes = {};

@@ -72,6 +72,10 @@ class ReconcilerTest : public testing::Test {
     }
     return begun;
   }
+  /// Then no primary gives way to one that hears more.
+  static void GiveEachItsOwnRelease(PretendCluster* cluster) {
+    for (auto& [id, node] : cluster->nodes) node.release = std::format("0.{}.0", id.value());
+  }
   static void ExpectNothingWrong(const PretendCluster& cluster) {
     EXPECT_TRUE(cluster.wrong.empty()) << cluster.wrong.front();
   }
@@ -540,6 +544,7 @@ TEST_F(ReconcilerTest, AMoveOverACutLinkHoldsUpNoOther) {
     PretendCluster cluster(3, 32, 3, one);
     cluster.Join();
     cluster.Join();
+    GiveEachItsOwnRelease(&cluster);
     cluster.nodes[NodeId(one)].unheard = {NodeId(other)};
     Run(&cluster, std::chrono::seconds(3));
     ASSERT_TRUE(cluster.Change(proto::ChangeNode::DRAIN, NodeId(3)).ok());
@@ -563,6 +568,7 @@ TEST_F(ReconcilerTest, AMoveHandsNoRoleOverACutLink) {
     const NodeId drained(3);
     const NodeId one(1);
     const NodeId other(is_new_node ? 4 : 2);
+    GiveEachItsOwnRelease(&cluster);
     cluster.nodes[one].unheard = {other};
     Run(&cluster, std::chrono::seconds(10));
     cluster.state.paused = true;
@@ -588,6 +594,7 @@ TEST_F(ReconcilerTest, AMoveHandsNoRoleOverACutLink) {
 // [member.moves-go-on]
 TEST_F(ReconcilerTest, AVoterThatIsCutOffFromItsPrimaryIsNotHealthy) {
   PretendCluster cluster(3, 16, 3, 1);
+  GiveEachItsOwnRelease(&cluster);
   cluster.nodes[NodeId(3)].unheard = {NodeId(2)};
   Run(&cluster, std::chrono::seconds(10));
   for (ShardId shard; shard <= cluster.state.map.meta_shard(); ++shard) {
