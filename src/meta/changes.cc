@@ -135,6 +135,11 @@ Result<Change> Leave(const State& state, const proto::ChangeNode& request, const
   State next = state;
   NodeInfo* node = Find(&next, NodeId(request.node()));
   const bool removes = request.kind() != proto::ChangeNode::DRAIN;
+  if (node->removing && !removes) {
+    return Refused(
+        Name(node->id) + " is being removed, and would not stay a member",
+        "take that back first: ringfortctl node undrain " + std::to_string(request.node()));
+  }
   if (request.kind() == proto::ChangeNode::REPLACE) {
     const NodeId other(request.replacement());
     const NodeInfo* replacement = state.map.FindNode(other);

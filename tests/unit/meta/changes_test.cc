@@ -239,6 +239,16 @@ TEST(ChangesTest, WhatIsSoAlreadyIsNoMistake) {
   expect_no_change(For(1, proto::ChangeNode::REMOVE));
 }
 
+// The run: the drain said that the node stays a member, and the removal went on.
+TEST(ChangesTest, ANodeThatIsBeingRemovedIsNotDrained) {
+  State state = ChangeNode(Three(1), For(1, proto::ChangeNode::REMOVE), Untouched)->next;
+  const auto drain = ChangeNode(state, For(1, proto::ChangeNode::DRAIN), Untouched);
+  EXPECT_TRUE(drain.status().message().contains("node undrain 1")) << drain.status().ToString();
+  state = ChangeNode(state, For(1, proto::ChangeNode::UNDRAIN), Untouched)->next;
+  state = ChangeNode(state, For(1, proto::ChangeNode::DRAIN), Untouched)->next;
+  EXPECT_FALSE(state.map.nodes[0].removing);
+}
+
 TEST(ChangesTest, CancelledMovesThatHaveBegunGoBack) {
   State state = Three(1);
   state.map.moves[ShardId(0)] = {{NodeId(2)}, ring::MoveCause::kBalance};
