@@ -25,6 +25,12 @@ Nonce DrawNonce() {
 
 Result<Secret> Secret::Load(const std::string& path) {
   Result<std::string> bytes = ReadSecret(path);
+  if (bytes.status().code() == Code::kNotFound) {
+    return Status(
+        Code::kNotFound,
+        bytes.status().message() +
+            " (copy it from another node; for a new cluster: head -c 32 /dev/urandom > FILE)");
+  }
   if (!bytes.ok()) return bytes.status();
   if (bytes->size() < kSecretBytesLeast) {
     return Status(Code::kInvalidArgument,

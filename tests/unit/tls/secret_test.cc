@@ -35,6 +35,10 @@ TEST_F(SecretTest, AShortOneIsRefused) {
   EXPECT_EQ(SecretOf("secret").status().code(), Code::kInvalidArgument);
 }
 
+TEST_F(SecretTest, AMissingOneSaysWhereToGetIt) {
+  EXPECT_TRUE(Secret::Load(dir_ + "/none").status().message().contains("from another node"));
+}
+
 TEST_F(SecretTest, NoncesDiffer) {
   EXPECT_NE(DrawNonce(), DrawNonce());
 }
