@@ -278,7 +278,10 @@ Result<std::string> AcceptOldCopies(const std::string& data_dir, bool dry_run) {
   // Who refused it may be lost for good. One that still knows the later start refuses it again.
   identity.mutable_lineage()->clear_refused_by();
   if (Status status = (*dir)->Replace(identity); !status.ok()) return status;
-  return what + " are forgotten: start the node\n";
+  return what +
+         " are forgotten: start the node\n"
+         "a node that has joined since the copies were made must join again, with an empty "
+         "directory\n";
 }
 
 }  // namespace ringfort::server

@@ -25,6 +25,9 @@ using std::chrono::milliseconds;
 /// All data of the shard are copied on the node, at the pace of its disk.
 constexpr milliseconds kCopyMax = std::chrono::hours(12);
 constexpr milliseconds kAskLeast{4000};
+constexpr const char* kNoCopy =
+    "no copy that can be read is left (bring back a node's disk; without one a new cluster is "
+    "needed, and ringfortctl export --consistency=any-replica reads the other shards for it)";
 
 milliseconds AskTimeout(const cli::CommandLine& line) {
   return std::max<milliseconds>(line.Duration("timeout"), kAskLeast);
@@ -201,8 +204,7 @@ int RunRecoverShard(const cli::CommandLine& line, Client& client, Terminal& term
   if (!as_json) PrintCopies(prospect->found, name, terminal.out);
   Status refused;
   if (prospect->node == 0) {
-    refused = {Code::kConditionFailed,
-               "no copy that can be read is left (bring back a node's disk)"};
+    refused = {Code::kConditionFailed, kNoCopy};
   } else if (!prospect->found.refused.empty()) {
     refused = {Code::kConditionFailed, prospect->found.refused};
   }
@@ -274,11 +276,10 @@ int RunRecoverLost(const cli::CommandLine& line, Client& client, Terminal& termi
       continue;
     }
     PrintCopies(prospect->found, std::to_string(shard.id), terminal.out);
-    terminal.out << (possible ? WillText(*prospect, does)
-                              : "it is left as it is: " +
-                                    (prospect->node == 0 ? "no copy that can be read is left"
-                                                         : prospect->found.refused) +
-                                    "\n");
+    terminal.out << (possible
+                         ? WillText(*prospect, does)
+                         : "it is left as it is: " +
+                               (prospect->node == 0 ? kNoCopy : prospect->found.refused) + "\n");
   }
   if (as_json) terminal.out << Dumped(json);
   if (!as_json && lost == 0 && failed.empty()) {

@@ -36,9 +36,10 @@ std::string NoteOn(const Member& member) {
 }
 
 void PrintMove(const MoveView& move, const NodeIds& emptied, std::ostream& out) {
+  const std::string stage = move.stage.empty() ? "waits" : move.stage;
   out << "moves " << WayText(move.from, move.to) << " because "
       << CauseText(move.cause, move.from, move.to, emptied) << ": "
-      << (move.begun ? move.stage : "waits for its turn");
+      << (move.begun ? stage : "waits for its turn");
   if (move.total_bytes > 0) {
     out << ", " << cli::BytesText(move.sent_bytes) << " of " << cli::BytesText(move.total_bytes);
   }
