@@ -13,6 +13,7 @@
 #include "meta/names.h"
 #include "meta/node_sets.h"
 #include "meta/plan.h"
+#include "meta/void_copies.h"
 #include "raft/quorum.h"
 
 namespace ringfort::meta {
@@ -75,6 +76,7 @@ class Round {
     NoteAddresses();
     NoteProtection();
     NoteEpochs();
+    AvoidVoidCopies();
     NoteMisplaced();
     TakeMoves();
     steps_.slow_disks = FindSlowDisks(state().map, reports_, options_.slow_sync, now_);
@@ -260,6 +262,16 @@ class Round {
     if (!begun.empty()) Event("begun anew from one copy: " + begun);
   }
 
+  void AvoidVoidCopies() {
+    for (const ShardId shard : std::views::keys(before_.map.epochs)) {
+      const LastShardReport* news = LedNow(shard);
+      if (news == nullptr || news->changing) continue;
+      Nodes to = TargetWithoutVoidCopies(state().map, shard, *news, reports_, now_);
+      if (to == state().map.TargetOf(shard)) continue;
+      Edit().map.moves.insert_or_assign(shard, Move{std::move(to), MoveCause::kRepair});
+    }
+  }
+
   // An order that was late, or a move that was taken back in its midst, may have left a member
   // where none should be, or none where one should: that is a move, too.
   void NoteMisplaced() {
@@ -268,7 +280,10 @@ class Round {
       if (!MayBeMisplaced(state().map, shard, news)) continue;
       const Nodes& place = state().map.PlaceOf(shard);
       if (!HasMisplacedMembers(place, news->members)) continue;
-      Edit().map.moves.emplace(shard, Move{place, MoveCause::kBalance});
+      const bool lacks_copies =
+          news->members.epoch > 0 && news->members.voters.size() < place.size();
+      const MoveCause cause = lacks_copies ? MoveCause::kRepair : MoveCause::kBalance;
+      Edit().map.moves.emplace(shard, Move{place, cause});
     }
   }
 

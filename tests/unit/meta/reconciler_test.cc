@@ -420,6 +420,33 @@ TEST_F(ReconcilerTest, AVoidCopyDoesNotKeepAShardAtOneCopy) {
   ExpectNothingWrong(cluster);
 }
 
+// [member.new-epoch]. The run: both nodes came back before they were lost, and the shard stayed at
+// one copy beside nodes that could have taken the others.
+TEST_F(ReconcilerTest, OtherNodesTakeThePlaceOfVoidCopies) {
+  PretendCluster cluster(9, 64, 3, 1, /*zones=*/3);
+  ASSERT_TRUE(cluster.Settle());
+  const std::set<ShardId> begun = LoseAndBeginAnew(&cluster, {NodeId(4), NodeId(5)});
+  ASSERT_GT(begun.size(), 2U);
+  Run(&cluster, std::chrono::seconds(5));
+  for (const ShardId shard : begun) {
+    EXPECT_EQ(cluster.state.map.moves.at(shard).cause, ring::MoveCause::kRepair);
+  }
+  for (const NodeId node : {NodeId(4), NodeId(5)}) {
+    cluster.nodes.at(node).voids = begun;
+    cluster.Start(node);
+  }
+  ASSERT_TRUE(cluster.Settle());
+  for (const ShardId shard : begun) {
+    const PretendCluster::Shard& now = cluster.shards[shard.value()];
+    std::set<std::string> zones;
+    for (const raft::Member& voter : now.members.voters)
+      zones.insert(Node(cluster, voter.node).zone);
+    EXPECT_EQ(cluster.HealthyVoters(now), now.members.voters.size());
+    EXPECT_EQ(zones.size(), 3U) << shard;
+  }
+  ExpectNothingWrong(cluster);
+}
+
 TEST(ReportsTest, WhatAFaultyNodeSaysIsKeptWithinBounds) {
   proto::NodeReport said;
   said.set_release(std::string(1 << 20, 'r'));
