@@ -2,8 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-
-#include "meta/node_sets.h"
+#include <set>
 
 namespace ringfort::meta {
 namespace {
@@ -43,17 +42,36 @@ bool CutLinks::StaysBetter(NodeId node, ShardId shard, const LastShardReport& ne
 
 bool CutLinks::HoldsMoveUp(ShardId shard, const LastShardReport& news) const {
   const LastNodeReport* primary = reports_.Of(news.primary);
-  const Nodes fresh = Without(map_.TargetOf(shard), NodesOf(news.members.voters));
-  return primary != nullptr && CountUnheard(*primary, fresh) > 0;
+  return primary != nullptr && CountUnheard(*primary, NewNodes(shard, news)) > 0;
+}
+
+// A node that several miss may have no primary to follow in some shard. It is better replaced.
+bool CutLinks::MayMoveMetaRole(NodeId primary) const {
+  std::set<NodeId> missed_by_others;
+  for (const ring::NodeInfo& node : map_.nodes) {
+    if (node.id == primary || !reports_.IsAlive(node.id, now_)) continue;
+    missed_by_others.insert_range(reports_.Of(node.id)->unheard_peers);
+  }
+  const auto awaits_repair = [&](const ring::NodeInfo& node) {
+    const bool is_member =
+        node.state == ring::NodeState::kActive || node.state == ring::NodeState::kDraining;
+    const bool is_gone = !reports_.IsAlive(node.id, now_) && missed_by_others.contains(node.id);
+    return is_member && !node.lost && (is_gone || reports_.IsStalled(node.id, now_));
+  };
+  return !std::ranges::includes(missed_by_others, reports_.Of(primary)->unheard_peers) &&
+         std::ranges::none_of(map_.nodes, awaits_repair);
 }
 
 CutLinks::Unheard CutLinks::UnheardBy(const LastNodeReport& node, ShardId shard,
                                       const LastShardReport& news) const {
   const Nodes voters = NodesOf(news.members.voters);
   const std::size_t of_voters = CountUnheard(node, voters);
-  // All nodes report to the primary of the meta group.
-  if (shard == map_.meta_shard()) return {of_voters, node.unheard_peers.size() - of_voters};
-  return {of_voters, CountUnheard(node, Without(map_.TargetOf(shard), voters))};
+  return {2 * of_voters >= voters.size(), CountUnheard(node, NewNodes(shard, news)), of_voters,
+          shard == map_.meta_shard() ? node.unheard_peers.size() : 0};
+}
+
+Nodes CutLinks::NewNodes(ShardId shard, const LastShardReport& news) const {
+  return Without(map_.TargetOf(shard), NodesOf(news.members.voters));
 }
 
 std::partial_ordering CutLinks::Compare(NodeId node, ShardId shard,

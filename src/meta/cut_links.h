@@ -3,8 +3,9 @@
 
 #include <compare>
 #include <cstddef>
-#include <utility>
+#include <tuple>
 
+#include "meta/node_sets.h"
 #include "meta/reports.h"
 #include "ring/cluster_map.h"
 
@@ -29,16 +30,21 @@ class CutLinks {
   [[nodiscard]] bool StaysBetter(NodeId node, ShardId shard, const LastShardReport& news) const;
   /// The primary does not hear a node that the shard is to move to.
   [[nodiscard]] bool HoldsMoveUp(ShardId shard, const LastShardReport& news) const;
+  /// The meta group's primary alone misses some node, and no other waits to be replaced. Another
+  /// primary would begin that wait anew [member.repair-after]. `primary` has reported.
+  [[nodiscard]] bool MayMoveMetaRole(NodeId primary) const;
 
  private:
-  /// How many voters a node does not hear, and how many other nodes that a primary must reach.
-  using Unheard = std::pair<std::size_t, std::size_t>;
+  /// What a node does not hear, the worst first: a majority of the voters; how many nodes that the
+  /// shard is to move to; how many voters; how many that are to report to its primary.
+  using Unheard = std::tuple<bool, std::size_t, std::size_t, std::size_t>;
 
   [[nodiscard]] Unheard UnheardBy(const LastNodeReport& node, ShardId shard,
                                   const LastShardReport& news) const;
   /// Of what the node does not hear, with what the primary does not hear.
   [[nodiscard]] std::partial_ordering Compare(NodeId node, ShardId shard,
                                               const LastShardReport& news) const;
+  [[nodiscard]] Nodes NewNodes(ShardId shard, const LastShardReport& news) const;
   [[nodiscard]] bool IsSteady(NodeId node) const;
 
   const ring::ClusterMap& map_;

@@ -250,16 +250,17 @@ void MetaPrimary::RunTransfer(const std::string& who, const proto::TransferPrima
     return answer(
         Status(Code::kUnavailable, "no node says that it leads " + name + " (try again)"));
   }
-  const auto refuse = [&](const std::string& why) {
-    answer(Status(Code::kConditionFailed, name + " cannot be led by " + Name(to) + " now: " + why));
+  const auto refuse = [&](const std::string& why, Code code = Code::kConditionFailed) {
+    answer(Status(code, name + " cannot be led by " + Name(to) + " now: " + why));
   };
   const MonotonicTime now = services_.control->Now();
   if (!std::ranges::contains(reports_.HealthyVoters(*news, now), to)) {
     return refuse("it is down, is cut off or lags (start it, or try again later)");
   }
   if (steps_.slow_disks.contains(to)) return refuse("its disk is slow (see ringfortctl doctor)");
-  if (CutLinks(state_->map, reports_, now).StaysWorse(to, shard, *news)) {
-    return refuse("it hears fewer nodes than " + Name(news->primary) + " (see ringfortctl doctor)");
+  if (const CutLinks cuts(state_->map, reports_, now); cuts.IsWorse(to, shard, *news)) {
+    return refuse("it hears fewer nodes than " + Name(news->primary) + " (see ringfortctl doctor)",
+                  cuts.StaysWorse(to, shard, *news) ? Code::kConditionFailed : Code::kUnavailable);
   }
   // Preferred from now on, or the next round would take it back.
   State next = *state_;

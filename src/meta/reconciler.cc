@@ -374,6 +374,7 @@ class Round {
       if (news == nullptr || reports_.Of(news->primary)->unheard_peers.empty()) continue;
       if (news->changing || ordered.contains(shard)) continue;
       if (IsUnderWay(shard) && !cuts.HoldsMoveUp(shard, *news)) continue;
+      if (shard == state().map.meta_shard() && !cuts.MayMoveMetaRole(news->primary)) continue;
       Nodes successors = QuickVoters(*news);
       std::erase_if(successors, [&](NodeId node) { return !cuts.StaysBetter(node, shard, *news); });
       HandOver(shard, *news, std::move(successors));

@@ -120,6 +120,54 @@ TEST_F(CutLinksTest, TheMetaGroupIsLedByWhoHearsAllNodes) {
   EXPECT_NE(MetaPrimary(), before);
 }
 
+// [member.repair-after]. The run: a link of the meta group's primary came and went, and each
+// hand-over began the wait for a dead node anew.
+TEST_F(CutLinksTest, TheMetaGroupKeepsItsPrimaryUntilANodeThatIsOutIsLost) {
+  for (const bool is_dead : {true, false}) {
+    cluster_ = PretendCluster(5, 32, 3, 1);
+    ASSERT_EQ(MetaPrimary(), 1);
+    if (is_dead) {
+      cluster_.Kill(NodeId(5));
+      for (std::uint32_t id = 1; id < 5; ++id) node(id).unheard = {NodeId(5)};
+    } else {
+      node(5).log_stalled_ms = 1'000'000;
+    }
+    Pass(15);
+    Cut(1, 2);
+    node(2).is_heard = false;
+    Pass(14);
+    EXPECT_EQ(MetaPrimary(), 1);
+    Pass(10);
+    EXPECT_NE(MetaPrimary(), 1);
+  }
+}
+
+// The run: the role went to the one node that heard it, and it was never replaced.
+TEST_F(CutLinksTest, ANodeThatSeveralMissStaysLost) {
+  cluster_ = PretendCluster(7, 32, 3, 1);
+  std::uint32_t outside = 1;
+  while (Contains(cluster_.state.map.meta, NodeId(outside))) ++outside;
+  const Nodes voters = cluster_.state.map.meta;
+  Cut(voters[0].value(), outside);
+  Cut(voters[1].value(), outside);
+  node(outside).is_heard = false;
+  Pass(60);
+  EXPECT_EQ(MetaPrimary(), voters[0].value());
+}
+
+// The run: the role went to who heard all voters, and not the new node.
+TEST_F(CutLinksTest, ANewNodeCountsBeforeAVoter) {
+  Pass(10);
+  node(cluster_.Join().value()).is_filled_slowly = true;
+  Pass(1);
+  ASSERT_TRUE(cluster_.Change(proto::ChangeNode::DRAIN, NodeId(3)).ok());
+  Cut(1, 4);
+  Cut(2, 3);
+  node(4).is_filled_slowly = false;
+  Pass(180);
+  EXPECT_EQ(cluster_.ReplicasOn(NodeId(3)), 0);
+}
+
 TEST_F(CutLinksTest, AMoveThatIsStuckGetsAnotherPrimary) {
   Pass(10);
   node(cluster_.Join().value()).is_filled_slowly = true;

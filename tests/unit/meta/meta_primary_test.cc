@@ -495,6 +495,8 @@ TEST_F(MetaPrimaryTest, ATransferToANodeThatHearsLessIsRefused) {
     AnswerAll();
     Send(1, of_primary);
     Send(2, of_follower);
+    // At first it may only have been the first to notice that node 3 is dead.
+    EXPECT_EQ(TransferMeta(2).code(), second < 5 ? Code::kUnavailable : Code::kConditionFailed);
   }
   EXPECT_EQ(TransferMeta(2).message(),
             "the meta group cannot be led by node 2 now: it hears fewer nodes than node 1 (see "
