@@ -168,6 +168,19 @@ TEST_F(CutLinksTest, ANewNodeCountsBeforeAVoter) {
   EXPECT_EQ(cluster_.ReplicasOn(NodeId(3)), 0);
 }
 
+TEST_F(CutLinksTest, AMajorityCountsBeforeANewNode) {
+  cluster_ = PretendCluster(5, 32, /*replicas=*/5, 1);
+  Pass(10);
+  node(cluster_.Join().value()).is_filled_slowly = true;
+  Pass(1);
+  ASSERT_TRUE(cluster_.Change(proto::ChangeNode::DRAIN, NodeId(5)).ok());
+  Cut(1, 6);
+  for (const std::uint32_t other : {3U, 4U, 5U}) Cut(2, other);
+  const auto before = LedBy(2);
+  Pass(20);
+  EXPECT_LT(LedBy(2), before);
+}
+
 TEST_F(CutLinksTest, AMoveThatIsStuckGetsAnotherPrimary) {
   Pass(10);
   node(cluster_.Join().value()).is_filled_slowly = true;

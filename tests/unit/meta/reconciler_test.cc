@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "meta/node_sets.h"
+#include "meta/void_copies.h"
 #include "tests/unit/meta/pretend_cluster.h"
 #include "wire/raft_codec.h"
 
@@ -445,6 +446,24 @@ TEST_F(ReconcilerTest, OtherNodesTakeThePlaceOfVoidCopies) {
     EXPECT_EQ(zones.size(), 3U) << shard;
   }
   ExpectNothingWrong(cluster);
+}
+
+// A new plan may have put the void copy back into the target.
+TEST_F(ReconcilerTest, WhoIsBeingFilledTakesThePlaceOfAVoidCopy) {
+  PretendCluster cluster(7, 1, 3, 1);
+  const ShardId shard(0);
+  const Nodes place = cluster.state.map.PlaceOf(shard);
+  cluster.nodes.at(place.back()).voids = {shard};
+  cluster.Step();
+  for (const NodeId spare : std::views::keys(cluster.nodes)) {
+    if (Contains(place, spare)) continue;
+    LastShardReport news = *cluster.reports.Of(shard);
+    news.members.voters.pop_back();
+    news.followers.back().node = spare;
+    EXPECT_THAT(
+        TargetWithoutVoidCopies(cluster.state.map, shard, news, cluster.reports, cluster.now),
+        testing::ElementsAre(place[0], place[1], spare));
+  }
 }
 
 TEST(ReportsTest, WhatAFaultyNodeSaysIsKeptWithinBounds) {
