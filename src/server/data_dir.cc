@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -97,6 +98,28 @@ void AddLife(std::uint64_t boot, proto::Lineage* lineage) {
   // [identity.old-copy]: who was found out does not outgrow that by being started again and again.
   const int kept_first = lineage->refused_by() != 0 ? 1 : 0;
   lives->DeleteSubrange(kept_first, std::max(0, lives->size() - kLivesMax));
+}
+
+std::array<std::pair<std::string, StoreKind>, 2> StoresOf(const DataDir& dir) {
+  return {{{dir.log_dir(), StoreKind::kLog}, {dir.data_dir(), StoreKind::kData}}};
+}
+
+/// Of the stores that are still to be moved. Else the node would be filled again on the disk of its
+/// directory, which may be a small one.
+Status CheckNoLinks(const DataDir& dir, std::uint64_t quarantine, const std::string& then) {
+  for (const auto& [store, kind] : StoresOf(dir)) {
+    std::error_code unknown;  // The move tells of it.
+    const std::string aside = DataDir::QuarantineOf(store, quarantine);
+    if (!std::filesystem::is_symlink(store, unknown) || std::filesystem::exists(aside, unknown)) {
+      continue;
+    }
+    const Result<std::string> absent = WhyAbsent(store, kind);
+    if (!absent.ok()) return absent.status();
+    if (!absent->empty()) continue;
+    return {Code::kIoError, store + ": it is to be set aside, and is a link (rename the link to " +
+                                aside + ", and link an empty directory here; then " + then + ")"};
+  }
+  return Status::Ok();
 }
 
 }  // namespace
@@ -293,6 +316,10 @@ Status DataDir::QuarantineStores() {
 }
 
 Status DataDir::GiveStoresUp() {
+  // First: an operator who is told of a link may find that he needs these stores after all.
+  const Status movable = CheckNoLinks(*this, identity_.boot() + 1,
+                                      "start again with --start_empty; nothing is given up so far");
+  if (!movable.ok()) return movable;
   proto::Quarantined* aside = identity_.add_quarantined();
   aside->set_incarnation(identity_.incarnation());
   aside->mutable_lineage()->Swap(identity_.mutable_lineage());
@@ -307,21 +334,15 @@ Status DataDir::GiveStoresUp() {
 // Where nothing of a store is left there is nothing to move; the place may be where a disk is
 // mounted.
 Status DataDir::FinishQuarantine() {
-  for (const auto& [store, kind] :
-       {std::pair(log_dir(), StoreKind::kLog), std::pair(data_dir(), StoreKind::kData)}) {
+  if (Status status = CheckNoLinks(*this, identity_.quarantining(), "start again"); !status.ok())
+    return status;
+  for (const auto& [store, kind] : StoresOf(*this)) {
     std::error_code error;
-    const bool is_link = std::filesystem::is_symlink(store, error);
-    const bool leads_nowhere = is_link && !std::filesystem::exists(store, error);
+    const bool leads_nowhere =
+        std::filesystem::is_symlink(store, error) && !std::filesystem::exists(store, error);
     const Result<std::string> absent = WhyAbsent(store, kind);
     if (!absent.ok()) return absent.status();
     const bool moved = std::filesystem::exists(QuarantineOf(store), error);
-    // Else the node would be filled again on the disk of its directory, which may be a small one.
-    if (!error && !moved && is_link && absent->empty()) {
-      return Status(Code::kIoError,
-                    store + ": it is to be set aside, and is a link (rename the link to " +
-                        QuarantineOf(store) +
-                        ", and link an empty directory here; then start again)");
-    }
     if (!error && !moved && (absent->empty() || leads_nowhere)) {
       std::filesystem::rename(store, QuarantineOf(store), error);
     }

@@ -350,6 +350,26 @@ TEST_F(StoresTest, AStoreOnAnotherDiskDoesNotLeaveThatDisk) {
   EXPECT_FALSE(fs::is_empty(scratch_ / "empty"));
 }
 
+// The run: the start ended with an error, the log's disk came back, and its copies were given up.
+TEST_F(StoresTest, AStartEmptyThatMeetsALinkGivesNothingUp) {
+  fs::rename(path_ / "data", scratch_ / "large");
+  fs::create_directory_symlink(scratch_ / "large", path_ / "data");
+  fs::rename(path_ / "log", scratch_ / "unmounted");
+  OpenDir();
+  const std::string identity = dir_->identity().SerializeAsString();
+  rules_.start_empty = true;
+  EXPECT_THAT(Open().status().message(), HasSubstr("nothing is given up"));
+  OpenDir();
+  EXPECT_EQ(dir_->identity().SerializeAsString(), identity);
+
+  fs::rename(path_ / "data", path_ / "data.damaged-4");
+  fs::create_directory(scratch_ / "empty");
+  fs::create_directory_symlink(scratch_ / "empty", path_ / "data");
+  const auto stores = Open();
+  ASSERT_TRUE(stores.ok()) << stores.status().ToString();
+  EXPECT_FALSE(fs::is_empty(scratch_ / "empty"));
+}
+
 // It may be the right one, put in the wrong place.
 TEST_F(StoresTest, AnotherNodesLogIsNotMoved) {
   fs::remove_all(path_ / "log");
