@@ -93,6 +93,16 @@ TEST_F(WaitForMovesTest, AMoveWithAnotherAimCountsOnceItIsThere) {
   EXPECT_TRUE(Wait(NothingMoves(), {Moving(), planned_anew, done}).ok());
 }
 
+// The run: a script started a node and waited for the moves, which began a second after "done".
+TEST_F(WaitForMovesTest, WaitsForANodeThatHasJustJoined) {
+  ClusterStateView joining = survey::SampleState();
+  joining.nodes[2].node.state = NodeState::kJoining;
+  EXPECT_THAT(Wait(NothingMoves(), {joining}, std::chrono::milliseconds(50)).status().message(),
+              HasSubstr("node 3 is still joining"));
+  joining.nodes[2].since_heard = std::chrono::seconds(6);
+  EXPECT_TRUE(Wait(NothingMoves(), {joining}).ok());
+}
+
 TEST_F(WaitForMovesTest, EndsWhenTheNodeTakesReplicasAgain) {
   ClusterStateView draining = Moving();
   draining.nodes[2].node.state = NodeState::kDraining;

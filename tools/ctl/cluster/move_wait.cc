@@ -103,6 +103,15 @@ std::string TakenBack(const ClusterStateView& state, std::uint32_t node, const c
   return NodeName(node) + " is no longer being " + what + " (ringfortctl events)";
 }
 
+/// Its moves are planned with its first report. One that does not start is not waited for.
+std::string WhoJoins(const ClusterStateView& state) {
+  constexpr milliseconds kStartMax{5000};
+  const auto joins = std::ranges::find_if(state.nodes, [&](const NodeSummaryView& one) {
+    return one.node.state == NodeState::kJoining && one.since_heard < kStartMax;
+  });
+  return joins == state.nodes.end() ? "" : NodeName(joins->node.id) + " is still joining";
+}
+
 /// What to do where replicas stay on a node that is drained; else empty.
 std::string WayOut(const ClusterStateView& state, const NodeSummaryView& node) {
   if (node.node.state != NodeState::kDraining || MovesOf(state, node.node.id) > 0) return "";
@@ -177,7 +186,7 @@ WaitGoal Settled(std::uint32_t node) {
 WaitGoal NothingMoves() {
   return {[](const MoveView&) { return true; },
           [](const ClusterStateView& state) -> std::string {
-            if (state.moves.empty()) return "";
+            if (state.moves.empty()) return WhoJoins(state);
             return Plural(state.moves.size(), "move") + (state.moves.size() == 1 ? " is" : " are") +
                    " not done";
           },

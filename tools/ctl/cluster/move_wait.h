@@ -35,6 +35,7 @@ WaitGoal Removed(std::uint32_t node);
 /// `node` is active, serves, and has all replicas that the map gives it: some, where its share is
 /// one or more.
 WaitGoal Settled(std::uint32_t node);
+/// Nor has a node just joined, whose moves are still to be planned.
 WaitGoal NothingMoves();
 
 /// Shows progress on standard error, and each reason why a move is stuck, until the goal is
