@@ -35,7 +35,8 @@ struct Key {
   auto operator<=>(const Key&) const = default;
 };
 
-/// Of an entry: the log index of its last write in its shard. Only grows; 0 is never one.
+/// Of an entry: the log index of its last write in its shard. Only grows; 0 is never one,
+/// and in a condition it stands for "there is no entry".
 using Version = std::uint64_t;
 
 /// How long an entry lives, from the write that says so: 1 ms to 100 years; none: for ever. Then it

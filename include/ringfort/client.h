@@ -116,7 +116,8 @@ class RINGFORT_EXPORT Client {
   /// Returns the version that the deletion has. Ok also when there was no such entry.
   Result<Version> Delete(const Key& key, const DeleteOptions& options = {});
   /// Deletes the entries of a shard key whose sort keys lie in the range, however many they are;
-  /// `reverse` says nothing here. Returns the version that the deletion has.
+  /// `reverse` says nothing here. Returns the version that the deletion has. kInvalidArgument: the
+  /// range can hold no key, as where `end` equals `begin`.
   Result<Version> DeleteRange(std::string_view shard_key, const ScanRange& range,
                               const CallOptions& options = {});
   /// Adds `by` to an entry that holds a decimal number, such as "41", and returns what it is then.

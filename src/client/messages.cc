@@ -151,7 +151,7 @@ Status CheckChange(const Batch::Change& change) {
     if (Status status = CheckBounds(change.range); !status.ok()) return status;
     if (BoundsOf(change.range)) return {};
     return {Code::kInvalidArgument,
-            "deletes a range that ends before it begins (exchange its bounds)"};
+            "deletes a range that can hold no key (give an end above its begin, or leave it out)"};
   }
   if (change.kind == Kind::kCheck && conditions == 0) {
     return {Code::kInvalidArgument, "checks nothing (give it a condition)"};
@@ -243,6 +243,9 @@ Result<std::size_t> CheckBatch(const Batch& batch) {
                     "change " + std::to_string(i + 1) + " of the batch: " + wrong.message());
     }
     bytes += batch.shard_key().size() + changes[i].sort_key.size() + changes[i].value.size();
+    if (changes[i].kind != Batch::Change::Kind::kDeleteRange) continue;
+    const ScanBounds bounds = BoundsOf(changes[i].range).value_or(ScanBounds());
+    bytes += bounds.begin.size() + (bounds.end ? bounds.end->size() : 0);
   }
   if (Status status = CheckSize("the batch", bytes, limits::kBatchMax); !status.ok()) return status;
   return bytes;

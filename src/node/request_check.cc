@@ -67,7 +67,7 @@ Status CheckRange(const proto::Operation& operation, FeatureLevel level) {
     return TooLarge("the range's end", operation.end().size(), limits::kSortKeyMax);
   }
   if (operation.has_end() && operation.end() <= operation.key().sort_key()) {
-    return {Code::kInvalidArgument, "the range ends before it begins (exchange its bounds)"};
+    return {Code::kInvalidArgument, "the range can hold no key (give an end above its begin)"};
   }
   if (operation.condition().kind() == proto::Condition::NONE) return Status::Ok();
   return {Code::kInvalidArgument, "a range has no version (check one of its entries instead)"};

@@ -243,6 +243,12 @@ TEST_F(FrontendTest, ABatchIsOneWriteAndSaysWhatItsCountersAre) {
   EXPECT_THAT(refusal(Batch("").Delete("a")), HasSubstr("shard key is empty"));
   EXPECT_THAT(refusal(Batch("a").Delete("a").Check("b", {})),
               HasSubstr("change 2 of the batch: checks nothing"));
+  EXPECT_THAT(refusal(Batch("a").DeleteRange({.begin = "b", .end = "b"})),
+              HasSubstr("can hold no key"));
+  EXPECT_THAT(refusal(Batch("a")
+                          .Put("", std::string(limits::kBatchMax - 100, 'v'))
+                          .DeleteRange({.prefix = std::string(50, 'p')})),
+              HasSubstr("the batch has 8388610 bytes"));
   EXPECT_THAT(refusal(Batch("a").Put("b", "", {.if_absent = true, .if_present = true})),
               HasSubstr("exclude each other"));
   EXPECT_THAT(refusal(Batch("a").Increment("b", 1, {.floor = 2, .ceiling = 1})),
