@@ -136,7 +136,10 @@ void Server::AddTrustCounters(std::vector<std::pair<std::string, std::uint64_t>>
   counters->emplace_back("half_protected", half ? 1 : 0);
   if (trust_.keyring == nullptr) return;
   counters->emplace_back("tls_files_refused", trust_.keyring->trouble().empty() ? 0 : 1);
-  const auto left = trust_.keyring->current()->expires_at() - std::chrono::system_clock::now();
+  const std::shared_ptr<const tls::Credentials> current = trust_.keyring->current();
+  counters->emplace_back("revoked_digest", current->revoked_digest());
+  counters->emplace_back("token_keys_digest", current->token_keys().digest());
+  const auto left = current->expires_at() - std::chrono::system_clock::now();
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(left).count();
   counters->emplace_back("certificate_expires_in_s",
                          static_cast<std::uint64_t>(std::max<std::int64_t>(seconds, 0)));

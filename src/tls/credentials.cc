@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/hash.h"
 #include "tls/files.h"
 
 namespace ringfort::tls {
@@ -131,6 +132,20 @@ std::vector<X509_CRL*> ListsIn(const X509_STORE* store) {
   return lists;
 }
 
+std::uint64_t RevokedDigest(const X509_STORE* store) {
+  std::uint64_t sum = 0;
+  for (X509_CRL* list : ListsIn(store)) {
+    const STACK_OF(X509_REVOKED)* const revoked = X509_CRL_get_REVOKED(list);
+    for (int i = 0; i < sk_X509_REVOKED_num(revoked); ++i) {
+      const ASN1_INTEGER* serial =
+          X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(revoked, i));
+      sum += Hash64(std::string_view(reinterpret_cast<const char*>(ASN1_STRING_get0_data(serial)),
+                                     static_cast<std::size_t>(ASN1_STRING_length(serial))));
+    }
+  }
+  return sum;
+}
+
 /// A list that is damaged, or of an earlier authority of the same name, would shut everybody out.
 bool HasFalseList(X509_STORE* store) {
   return std::ranges::any_of(ListsIn(store), [store](X509_CRL* list) {
@@ -210,6 +225,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::Load(const std::string& 
       return Unusable(revoked, "a list in it is not signed by an authority in " + ca +
                                    " (copy it again; take that of an earlier authority out)");
     }
+    loaded->revoked_digest_ = RevokedDigest(store);
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
     X509_STORE_set_lookup_crls(store, ListsOfIssuer);
     X509_STORE_set_verify_cb(store, VerifyChain);

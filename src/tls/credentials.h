@@ -12,6 +12,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -39,6 +40,8 @@ class Credentials {
   [[nodiscard]] const std::optional<auth::Identity>& own() const { return own_; }
   /// Of the certificate; the end of time without one.
   [[nodiscard]] std::chrono::system_clock::time_point expires_at() const { return expires_at_; }
+  /// Equal where the same serial numbers are revoked, whenever the lists were signed.
+  [[nodiscard]] std::uint64_t revoked_digest() const { return revoked_digest_; }
   [[nodiscard]] const TokenKeys& token_keys() const { return token_keys_; }
 
  private:
@@ -48,6 +51,7 @@ class Credentials {
   Context context_;
   std::optional<auth::Identity> own_;
   std::chrono::system_clock::time_point expires_at_ = std::chrono::system_clock::time_point::max();
+  std::uint64_t revoked_digest_ = 0;
   TokenKeys token_keys_;
 };
 

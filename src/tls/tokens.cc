@@ -237,6 +237,13 @@ Result<TokenKeys> TokenKeys::Load(const std::string& dir) {
   return keys;
 }
 
+std::uint64_t TokenKeys::digest() const {
+  std::uint64_t sum = 0;
+  for (const auto& [name, issuer] : keys_)
+    sum += Hash64(name + '/' + std::to_string(issuer.digest));
+  return sum;
+}
+
 bool TokenKeys::Verifies(std::string_view key_name, std::string_view text,
                          std::string_view signature) const {
   const auto key = keys_.find(key_name);
@@ -260,7 +267,7 @@ Result<auth::Identity> TokenKeys::Judge(std::string_view token, const std::strin
   const Json header = ParsePart((*parts)[0]);
   if (header.is_discarded()) return Refused("it is no JSON Web Token");
   const auto key = keys_.find(Text(header, "kid"));
-  if (key == keys_.end()) return Refused("no node has the key that signed it (`kid`)");
+  if (key == keys_.end()) return Refused("this node does not have the key that signed it (`kid`)");
   const std::string_view text = token.substr(0, (*parts)[0].size() + 1 + (*parts)[1].size());
   if (Text(header, "alg") != AlgorithmOf(key->second.key.get())->name || header.contains("crit") ||
       !Verifies(key->first, text, (*parts)[2])) {

@@ -32,6 +32,8 @@ class TokenKeys {
                                              std::chrono::system_clock::time_point now) const;
   /// Whether the key by which that token was judged, perhaps by older keys, is among these.
   [[nodiscard]] bool HasIssuerOf(const auth::Identity& identity) const;
+  /// Equal where the same files have the same names.
+  [[nodiscard]] std::uint64_t digest() const;
   /// Whether the signature, in base64url, is that of the text by the key of that name.
   [[nodiscard]] bool Verifies(std::string_view key_name, std::string_view text,
                               std::string_view signature) const;

@@ -8,7 +8,9 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <thread>
 
 #include "ringfort/admin.h"
@@ -643,6 +645,42 @@ TEST_F(TrustTest, SighupHasTheFilesReadAtOnceAndNoDumpHoldsThem) {
   std::string dumped;
   std::ifstream("/proc/" + std::to_string(cluster_.pid(1)) + "/coredump_filter") >> dumped;
   EXPECT_EQ(dumped, "00000000");
+}
+
+// By these `doctor` finds a node that was missed.
+TEST_F(TrustTest, NodesTellWhomTheyRevokeAndWhoseTokensTheyTake) {
+  StartWithTls();
+  Client carol = Connect(Make(auth::Role::kOperator, "carol"));
+  const auto digest = [&](std::uint32_t node,
+                          std::string_view name) -> std::optional<std::uint64_t> {
+    const auto status = carol.NodeStatus(node);
+    if (!status.ok()) return std::nullopt;
+    const auto found = std::ranges::find(status->counters, name, &CounterView::name);
+    return found == status->counters.end() ? std::nullopt : std::optional(found->value);
+  };
+  const auto are = [&](bool alike, std::string_view name) {
+    for (const std::uint32_t node : {1U, 2U}) ::kill(cluster_.pid(node), SIGHUP);
+    return Eventually(seconds(20), [&] {
+      const auto one = digest(1, name);
+      const auto other = digest(2, name);
+      return one && other && (one == other) == alike;
+    });
+  };
+  ASSERT_TRUE(Eventually(seconds(20), [&] { return cluster_.Serves(carol); }));
+  const auto hand_list_to = [&](const std::string& node) {
+    std::filesystem::copy(certs_ + "/" + tls::kRevokedFile, certs_ + "/" + node,
+                          std::filesystem::copy_options::overwrite_existing);
+  };
+  for (const char* name : {"bob", "eve"}) {
+    ASSERT_TRUE(tls::Revoke(certs_, Make(auth::Role::kReadWrite, name)).ok());
+    hand_list_to("1");
+    EXPECT_TRUE(are(false, "revoked_digest"));
+    hand_list_to("2");
+    EXPECT_TRUE(are(true, "revoked_digest"));
+  }
+  EXPECT_TRUE(are(true, "token_keys_digest"));
+  ASSERT_GT(std::filesystem::remove_all(certs_ + "/2/" + tls::kTokenKeysDir), 1U);
+  EXPECT_TRUE(are(false, "token_keys_digest"));
 }
 
 TEST_F(TrustTest, ABrokenListOfRevocationsIsToldOfUntilItIsMended) {

@@ -529,6 +529,28 @@ TEST(Findings, ACutLink) {
   EXPECT_FALSE(Finds(sample.Diagnosed(), Severity::kWarning, "1 link is cut"));
 }
 
+// The run: one node had not got the list, and a revoked client wrote to its shards.
+TEST(Findings, NodesThatDifferInWhomTheyTake) {
+  for (const auto& [counter, what] :
+       {std::pair("revoked_digest", "crl.pem"), std::pair("token_keys_digest", "token-keys")}) {
+    Sample sample;
+    sample.reports[0].status->counters.push_back({counter, 7});
+    sample.reports[1].status->counters.push_back({counter, 7});
+    EXPECT_TRUE(sample.Diagnosed().empty()) << "node 3 does not say";
+    sample.reports[2].status->counters.push_back({counter, 0});
+    ExpectOne(sample, Severity::kWarning, std::string("the nodes differ in their ") + what,
+              "node 3 (none); nodes 1, 2");
+  }
+}
+
+// The run: its certificate had ended, and the advice was to wait for an election.
+TEST(Findings, APrimaryThatOnlyWeDoNotReach) {
+  Sample sample;
+  sample.reports[1].status.reset();
+  EXPECT_TRUE(Finds(sample.Diagnosed(), Severity::kCritical,
+                    "shards 1, 3 without a primary that answers here"));
+}
+
 TEST(Findings, ANodeThatOnlyWeDoNotReach) {
   Sample sample;
   sample.reports[2].status.reset();

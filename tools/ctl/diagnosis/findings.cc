@@ -209,9 +209,19 @@ class Diagnosis {
     return votes;
   }
 
+  [[nodiscard]] bool IsLedOutOfReach(std::uint32_t shard) const {
+    if (state_ == nullptr || shard >= state_->shards.size()) return false;
+    return std::ranges::any_of(survey_.nodes, [&](const survey::NodeReport& report) {
+      const NodeSummaryView* summary = Summary(report.node.id);
+      return report.node.id == state_->shards[shard].primary && !report.status &&
+             summary != nullptr && summary->alive;
+    });
+  }
+
   void Shards() {
     std::vector<std::string> no_majority;
     std::vector<std::string> no_primary;
+    std::vector<std::string> out_of_reach;
     std::vector<std::string> on_the_edge;
     std::map<std::size_t, std::vector<std::string>> few_copies;  // By how many there are.
     const auto sort = [&](std::uint32_t shard, const Votes& votes, bool has_primary) {
@@ -219,7 +229,7 @@ class Diagnosis {
       if (votes.healthy < votes.majority()) {
         no_majority.push_back(name);
       } else if (!has_primary) {
-        no_primary.push_back(name);
+        (IsLedOutOfReach(shard) ? out_of_reach : no_primary).push_back(name);
       } else if (votes.healthy == votes.majority() && votes.healthy == votes.voters &&
                  votes.voters < Wanted(shard, votes)) {
         few_copies[votes.voters].push_back(name);
@@ -241,6 +251,11 @@ class Diagnosis {
           "too few of the replicas are up and whole, so nothing is written there",
           "start the nodes that are down; if they are lost for good: ringfortctl recover "
           "--all-lost --dry-run");
+    }
+    if (!out_of_reach.empty()) {
+      Add(Severity::kCritical, ShardNames(out_of_reach) + " without a primary that answers here",
+          "the other nodes hear their primary, or did a moment ago, so they elect no other",
+          "mend what is said of that node; or stop it, and others take over");
     }
     if (!no_primary.empty()) {
       Add(Severity::kCritical, ShardNames(no_primary) + " without a primary",

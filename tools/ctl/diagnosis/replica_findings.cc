@@ -367,6 +367,23 @@ void AddCutLinks(const survey::Survey& survey, Findings* findings) {
                        "look at the network between them, and at their logs"});
 }
 
+/// A node without that counter has no TLS, or an older release.
+void AddUnequalFiles(const survey::Survey& survey, std::string_view counter,
+                     const std::string& what, const std::string& effect, Findings* findings) {
+  std::map<std::uint64_t, NodeIds> by_digest;
+  for (const survey::NodeReport& report : survey.nodes) {
+    if (const auto digest = report.Counter(counter)) by_digest[*digest].push_back(report.node.id);
+  }
+  if (by_digest.size() < 2) return;
+  std::string groups;
+  for (const auto& [digest, nodes] : by_digest) {
+    groups += (groups.empty() ? "" : "; ") + NodeNames(nodes) + (digest == 0 ? " (none)" : "");
+  }
+  findings->push_back({Severity::kWarning, "the nodes differ in their " + what,
+                       effect + "; alike are: " + groups,
+                       "copy the newest into each node's --tls directory; it is read within 5 s"});
+}
+
 void AddCrowded(const survey::Survey& survey, Findings* findings) {
   const auto is_up = [&survey](std::uint32_t node) {
     return std::any_of(survey.nodes.begin(), survey.nodes.end(), [node](const auto& report) {
@@ -416,6 +433,10 @@ std::vector<Finding> ReplicaFindings(const survey::Survey& survey, bool meta_ser
   }
   for (const survey::ShardReport& shard : survey.shards) AddUnequal(shard, &findings);
   AddCutLinks(survey, &findings);
+  AddUnequalFiles(survey, "revoked_digest", "crl.pem", "some take a certificate that was revoked",
+                  &findings);
+  AddUnequalFiles(survey, "token_keys_digest", "token-keys", "some take a token that others refuse",
+                  &findings);
   AddCrowded(survey, &findings);
   return findings;
 }
