@@ -37,6 +37,14 @@ TEST_P(ClusterTest, KeepsItsPromisesAmidFaultsAndServesAfterThem) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ClusterTest, testing::Range<std::uint64_t>(1, 13));
 
+// The run: the copy's last entry was on no other node, and its apply was taken for a commit.
+TEST(RecoveryTest, TheMetaGroupIsBegunAnewWithAnEntryThatIsNotCommitted) {
+  WorldOptions options = Options(5028);
+  options.nodes = 5;
+  options.safety_phase = std::chrono::seconds(12);
+  RunChecked(options);
+}
+
 class OperatedClusterTest : public testing::TestWithParam<std::vector<int>> {};
 
 // While nodes join, are drained, taken back and weighed anew, and the place of those that are away

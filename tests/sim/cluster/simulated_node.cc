@@ -98,12 +98,13 @@ SimulatedNode::SimulatedNode(Events* events, Network* network, node::NodeOptions
                     watch_->OnLog(id_, update, /*synced=*/true);
                   }
                 }}),
-      shards_(
-          random_.Next(), kWhims,
-          {.on_apply = [this](ShardId shard, storage::Applied before,
-                              storage::Applied now) { watch_->OnApplied(id_, shard, before, now); },
-           .before_flush = [this] { log_.SyncWritten(); },
-           .is_full = [this] { return identity_.is_full; }}) {
+      shards_(random_.Next(), kWhims,
+              {.on_apply =
+                   [this](ShardId shard, storage::Applied before, storage::Applied now) {
+                     watch_->OnApplied(id_, shard, before, now, recovers_meta_);
+                   },
+               .before_flush = [this] { log_.SyncWritten(); },
+               .is_full = [this] { return identity_.is_full; }}) {
   DrawIdentity();
 }
 
@@ -186,7 +187,9 @@ Result<raft::Copy> SimulatedNode::RecoverMeta(bool dry_run) {
   RF_CHECK(!running());
   const node::StoppedNode stopped{identity_.Read(), log_.TakeRecovery(), &log_, &shards_,
                                   &identity_};
+  recovers_meta_ = true;  // The plan makes the new data.
   const auto plan = node::PlanMetaRecovery(stopped);
+  recovers_meta_ = false;
   if (!plan.ok()) return plan.status();
   const Status status = dry_run ? node::ForgetPlan(*plan, stopped)
                                 : node::BeginMetaAnew(*plan, stopped, /*at_unix_ms=*/1);

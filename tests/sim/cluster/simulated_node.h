@@ -174,6 +174,7 @@ class SimulatedNode {
   Random secrets_;
   std::optional<Copy> copy_;
   bool put_back_ = false;
+  bool recovers_meta_ = false;
   /// Its log has lost a synced write, so its data may not fit it.
   bool was_torn_ = false;
   bool absent_ = false;

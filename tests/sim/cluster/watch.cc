@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/watch.h"
 
 #include "base/check.h"
+#include "raft/recovery.h"
 #include "raft/types.h"
 #include "ringfort/peer.pb.h"
 
@@ -68,8 +69,11 @@ void Watch::OnLog(NodeId node, const storage::LogUpdate& update, bool synced) {
   leaders_.OnWritten(node, update);
 }
 
-void Watch::OnApplied(NodeId node, ShardId shard, storage::Applied before, storage::Applied now) {
+void Watch::OnApplied(NodeId node, ShardId shard, storage::Applied before, storage::Applied now,
+                      bool is_recovery) {
   states_.OnApplied(node, shard, before, now);
+  // Only its last step, the leap, says what counts.
+  if (is_recovery && now.index.value() - before.index.value() < raft::kIndexLeap) return;
   commits_.OnApplied(node, shard, before, now);
 }
 

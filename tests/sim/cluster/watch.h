@@ -30,7 +30,9 @@ class Watch {
   void OnMessage(NodeId from, const env::PeerIdentity& to, std::string_view message);
   /// A node's log has written, or synced, the update.
   void OnLog(NodeId node, const storage::LogUpdate& update, bool synced);
-  void OnApplied(NodeId node, ShardId shard, storage::Applied before, storage::Applied now);
+  /// `is_recovery`: an operator has the rest of a log applied, committed or not (decision 0015).
+  void OnApplied(NodeId node, ShardId shard, storage::Applied before, storage::Applied now,
+                 bool is_recovery);
   /// Looks at all that the node holds.
   void OnData(NodeId node, MemoryShardStore* store) { states_.OnData(node, store); }
   /// The node's process has ended; its log is as the next one will find it, perhaps with what was
